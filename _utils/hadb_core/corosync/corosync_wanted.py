@@ -14,6 +14,10 @@ HEADER = "# Managed by Salt (hadb, state corosync.configured). Changes made here
 # Keys under hadb:corosync that go into the totem section under their own name.
 _TOTEM = ("crypto_cipher", "crypto_hash", "token", "consensus", "token_retransmits_before_loss_const")
 
+# Rounds of the token. It rests after 3 without a message, not after 30; a message that was lost is asked for before it
+# rests (docs/decisions/0062).
+_ROUNDS = (Entry("seqno_unchanged_const", "3"), Entry("miss_count_const", "2"))
+
 # ms. Corosync's own bounds (exec/totemconfig.c): its join timeout, and the shortest time between two retransmits.
 _JOIN, _RETRANSMIT = 50, 30
 
@@ -52,6 +56,7 @@ def wanted(cluster_name: str, nodes: Mapping[str, Sequence[str]], settings: Mapp
         Entry("transport", "knet"),
         *([Entry("link_mode", "active")] if links > 1 else []),
         *(Entry(key, str(settings[key])) for key in _TOTEM if key in settings),
+        *_ROUNDS,
         *(_interface(link, settings["port"]) for link in range(links)),
     ]
     quorum = (Entry("provider", "corosync_votequorum"), Entry("two_node", "1"), Entry("wait_for_all", "1"))

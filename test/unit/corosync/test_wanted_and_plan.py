@@ -277,6 +277,8 @@ def test_the_wanted_file_is_written_whole() -> None:
                         Entry(key="token", value="3000"),
                         Entry(key="consensus", value="3600"),
                         Entry(key="token_retransmits_before_loss_const", value="10"),
+                        Entry(key="seqno_unchanged_const", value="3"),
+                        Entry(key="miss_count_const", value="2"),
                         Section(
                             name="interface",
                             items=(Entry(key="linknumber", value="0"), Entry(key="mcastport", value="5405")),
