@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import os
 import signal
 import sys
 import time
@@ -108,6 +109,9 @@ def _put(log: TextIO, record: dict[str, Any]) -> None:
 
 def main(argv: list[str]) -> None:
     """Carry out one verb of the command line."""
+    # PyMySQL reads this machine's certificate authorities at each attempt to connect, and asks none of them. That takes a whole
+    # processor for as long as an outage lasts, of the two that the nodes have.
+    os.environ["SSL_CERT_FILE"] = os.devnull
     settings = json.load(sys.stdin)
     if argv[:1] == ["write"]:
         stopped: list[int] = []
