@@ -43,7 +43,7 @@ def build(target: Path, distro: str, version: str) -> None:
     python = _bundle_python(root) if version.startswith(_OLD_SERIES) else "python3"
     enter(root, [python, "-m", "venv", PREFIX])
     pip = ["/usr/bin/env", "PIP_CONSTRAINT=/root/constraint", f"{PREFIX}/bin/pip"]
-    enter(root, [*pip, "install", "-q", f"salt=={version}"])
+    enter(root, [*pip, "install", "-q", "--no-compile", f"salt=={version}"])
     for command in COMMANDS:
         (root / "usr/bin" / command).symlink_to(f"{PREFIX}/bin/{command}")
     # A minion that compiles its modules on each first start takes seconds longer.

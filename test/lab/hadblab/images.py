@@ -24,7 +24,8 @@ SALT = "3008.3"
 # The machines around the database nodes are always of this distribution.
 _AROUND = "debian13"
 _CODE = Path(__file__).resolve().parent
-_WORKERS = 3
+# One for each core of the smallest machine: Salt takes as long as all the rest, so it begins first and shares its core with nobody.
+_WORKERS = 2
 
 
 @dataclass(frozen=True)
@@ -90,9 +91,9 @@ class _Build:
     def images(self, distro: str) -> Images:
         """Start all independent builds, then put the images together one by one."""
         keys = self._keys()
+        salts = {d: self._pool.submit(self._salt, d) for d in dict.fromkeys([distro, _AROUND])}
         kernel = self._pool.submit(self._kernel)
         bases = {"node": self._pool.submit(self._base, distro, ("common", "node"))}
-        salts = {d: self._pool.submit(self._salt, d) for d in dict.fromkeys([distro, _AROUND])}
         bases["around"] = self._pool.submit(self._base, _AROUND, ("common",))
         repository = self._repository(distro, bases["node"].result())
 
