@@ -11,6 +11,7 @@ from scenario.wait import TooLateError, until
 
 from bench.cases import Case
 from bench.outage import served_again
+from hadblab import kernel, power
 
 _SERVER = "$(pidof mariadbd mysqld)"
 # Seconds to go on looking once the client is served again.
@@ -66,6 +67,12 @@ def take_back(case: Case, stage: Stage) -> None:
         stage.lab.ask(stage.active, f"kill -CONT {_SERVER}", check=False)
     elif case.id == "switchover":
         stage.lab.ask(stage.active, f"crm node online {stage.active}")
+
+
+def hurry(lab: Lab) -> None:
+    """Let nodes boot that are still in their firmware, once there is no takeover that they could disturb."""
+    for node in lab.nodes:
+        kernel.end_firmware(power.load(str(lab.run.root), node)[0])
 
 
 def fenced(lab: Lab, began: float) -> list[str]:

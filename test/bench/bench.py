@@ -91,7 +91,8 @@ class Bench:
                 self._tell(said(run))
                 return whole
             if item.kind == FLOOR:
-                self.results.floor = floor.measure(stand.lab, document()["database"], BUILD / "runs" / FLOOR)
+                for part, seconds in floor.measure(stand.lab, document()["database"], BUILD / "runs" / item.name).items():
+                    self.results.floor.setdefault(part, []).extend(seconds)
                 switch.use(OURS, again=True)
             elif item.kind == FORMULA:
                 formula.measure(stand.lab, self._rounds, self._kept(item.kind), self._tell)

@@ -15,8 +15,8 @@ from hadb_core.corosync.corosync_conf import Entry, Section, parse, render
 
 _BASELINE = Path(__file__).with_name("baseline.xml")
 _DEVICE = Path(__file__).with_name("baseline_device.xml")
-# ms; those of its corosync.conf.
-BASELINE_TOTEM = {"token": 3000, "consensus": 5000}
+# The times of its corosync.conf, in ms, and Corosync's own rounds of the token.
+BASELINE_TOTEM = {"token": 3000, "consensus": 5000, "seqno_unchanged_const": 30, "miss_count_const": 5}
 # Pacemaker's own notes among the cluster's properties.
 _ITS_OWN = ("dc-version", "have-watchdog", "cluster-infrastructure", "cluster-name")
 
@@ -127,7 +127,7 @@ def with_totem(conf: str, values: Mapping[str, int]) -> str:
 
 
 def totem(conf: str) -> dict[str, int]:
-    """Return the token and the consensus that a corosync.conf names, in ms."""
+    """Return what a corosync.conf says of the settings in which the baseline differs."""
     sections = parse(conf).sections("totem")
     values = {key: section.get(key) for section in sections for key in BASELINE_TOTEM}
     return {key: int(value) for key, value in values.items() if value is not None}

@@ -11,6 +11,7 @@ from scenario.stage import wait_whole
 from scenario.wait import until
 
 from bench import floor_probe
+from bench.idle import wait_quiet
 from hadblab import ssh
 
 REPEAT = 3
@@ -34,11 +35,12 @@ def measure(lab: Lab, database: dict[str, str], directory: Path) -> dict[str, li
     active = wait_whole(lab).home("db-server")
     assert active, "the database is nowhere"
     directory.mkdir(parents=True, exist_ok=True)
-    writer = Writer(lab, "bench floor", directory)
+    writer = Writer(lab, f"bench {directory.name}", directory)
     settings = {"pid_file": database["pid_file"], "socket": database["socket"], "repeat": REPEAT, "busy": _BUSY}
     lab.ask(active, f"{_MAINTENANCE} --update true")
     try:
         until(lambda: _unmanaged(lab), _SETTLED_SECONDS, "the cluster does not go into maintenance mode")
+        wait_quiet()
         writer.start()
         program = Path(floor_probe.__file__).read_text(encoding="utf-8")
         done = ssh.call(lab.run, active, "python3", "-c", program, json.dumps(settings), timeout=_PROBE_SECONDS)

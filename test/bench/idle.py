@@ -15,6 +15,8 @@ from hadblab import kernel, power
 
 _STAT = Path("/proc/stat")
 _PAUSE_SECONDS = 0.1
+# The share of a second for which a processor is idle beside a cluster at rest, at least; and for how many seconds that is waited for.
+_QUIET, _QUIET_LOOKS = 0.7, 20
 
 Look = tuple[float, Mapping[int, float]]
 """When it was looked, and for how many seconds each processor has been idle so far."""
@@ -42,7 +44,23 @@ class Processors:
 
     def _watch(self) -> None:
         while not self._end.wait(_PAUSE_SECONDS):
-            self._looks.append((time.monotonic(), parse(_STAT.read_text(encoding="ascii"))))
+            self._looks.append((time.monotonic(), _read()))
+
+
+def wait_quiet() -> None:
+    """Wait until all processors have had a quiet second; a machine that stays busy is measured as it is.
+
+    A node joins the cluster in the middle of its boot, whose rest would count as a part of the next takeover.
+    """
+    for _ in range(_QUIET_LOOKS):
+        before = _read()
+        time.sleep(1.0)
+        if all(seconds - before[processor] >= _QUIET for processor, seconds in _read().items()):
+            return
+
+
+def _read() -> dict[int, float]:
+    return parse(_STAT.read_text(encoding="ascii"))
 
 
 def parse(stat: str) -> dict[int, float]:

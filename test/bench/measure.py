@@ -19,7 +19,7 @@ from scenario.wait import until
 from bench import acts
 from bench.cases import Case
 from bench.clocks import calibrate
-from bench.idle import Processors, processor_of
+from bench.idle import Processors, processor_of, wait_quiet
 from bench.outage import outage
 from bench.results import Run
 from hadblab.errors import LabError
@@ -68,6 +68,7 @@ def _strike(lab: Lab, case: Case, run: Run, writer: Writer) -> _Struck:
     stage = Stage(lab, writer, wait_whole(lab))
     run.active = stage.active
     offsets = calibrate(lab)
+    wait_quiet()
     writer.start()
     with Processors() as processors:
         began = time.monotonic()
@@ -102,6 +103,7 @@ def _explain(lab: Lab, run: Run, struck: _Struck, directory: Path) -> None:
 
 def _recover(lab: Lab, run: Run, writer: Writer) -> None:
     """See that everything is whole, forget the failures that were the fault, and count the writes."""
+    acts.hurry(lab)
     wait_whole(lab)
     forget(lab, lab.nodes[0])
     until(lambda: not lab.status(lab.nodes[0]).failures, _CLEAN_SECONDS, "failed actions are not forgotten")

@@ -20,7 +20,7 @@ class Item:
     kind
         ``run``, ``floor``, or one of ``cases.OTHERS``.
     config, case, round
-        For a run: with which configuration, which case, and which repetition (from 1).
+        For a run: with which configuration, which case, and which repetition (from 1); the last also for the floor.
     """
 
     kind: str
@@ -31,21 +31,24 @@ class Item:
     @property
     def name(self) -> str:
         """The item in a few words, also the name of its directory."""
-        return f"{self.round:02}-{self.case.id}-{self.config}" if self.case else self.kind
+        what = f"{self.case.id}-{self.config}" if self.case else self.kind
+        return f"{self.round:02}-{what}" if self.round else what
 
 
 def items(cases: Sequence[Case], rounds: int, others: Collection[str] = ()) -> list[Item]:
     """Return everything to be done, in order: the formula first, while nothing was broken yet, the long calm last.
 
     The configurations take turns as A B B A A B B A ...: whatever changes slowly, such as the machine's load or the
-    database's size, meets both alike, and there is one change of the configuration per round.
+    database's size, meets both alike, and there is one change of the configuration per round. The floor is measured in each
+    round for the same reason, next to the outages that it is taken from.
     """
     found = [Item(FORMULA)] if FORMULA in others else []
-    if cases:
-        found.append(Item(FLOOR))
     for number in range(1, rounds + 1):
         order = (OURS, BASELINE) if number % 2 else (BASELINE, OURS)
-        found += [Item(RUN, config, case, number) for config in order for case in cases]
+        for config in order:
+            if cases and config == OURS:
+                found.append(Item(FLOOR, round=number))
+            found += [Item(RUN, config, case, number) for case in cases]
     return [*found, *(Item(kind) for kind in (TOLD, BACKUP, CALM) if kind in others)]
 
 

@@ -132,6 +132,14 @@ def thaw(kernel: Kernel) -> bool:
     return _signal(kernel, signal.SIGCONT)
 
 
+def end_firmware(kernel: Kernel) -> None:
+    """Let a machine that is busy with its firmware start its kernel at once; any other one stays as it is."""
+    pid = pid_of(kernel)
+    if pid is not None:
+        pause = [b"sleep", str(kernel.firmware).encode()]
+        _send([member for member in members(pid) if _words(member) == pause], signal.SIGTERM)
+
+
 def members(session: int, namespace: str = "") -> list[int]:
     """Return the living processes of a session, and of a network namespace: a kernel's threads and its node's programs.
 
@@ -201,13 +209,16 @@ def _leader(kernel: Kernel) -> int | None:
 def _is_kernel(kernel: Kernel, pid: int) -> bool:
     if _stat(pid)[_STATE] in "ZX":
         return False
+    # What starts it takes its own words off the front and leaves the rest.
+    return _words(pid)[-2:] == [word.encode() for word in kernel.argv[-2:]]
+
+
+def _words(pid: int) -> list[bytes]:
     try:
         with open(f"/proc/{pid}/cmdline", "rb") as file:
-            words = file.read().split(b"\0")
+            return file.read().split(b"\0")[:-1]
     except OSError:
-        return False
-    # What starts it takes its own words off the front and leaves the rest.
-    return words[-3:-1] == [word.encode() for word in kernel.argv[-2:]]
+        return []
 
 
 def _signal(kernel: Kernel, number: signal.Signals) -> bool:

@@ -79,9 +79,11 @@ def test_what_is_no_cib_is_refused() -> None:
 
 def test_corosync_gets_the_times_of_the_baseline_and_nothing_else_changes() -> None:
     found = configuration.with_totem(CONF, configuration.BASELINE_TOTEM)
-    assert configuration.totem(found) == {"token": 3000, "consensus": 5000}
-    assert configuration.totem(configuration.with_totem(found, {"token": 1000, "consensus": 250})) == {"token": 1000, "consensus": 250}
-    times = ("token", "consensus")
+    rounds = {"seqno_unchanged_const": 30, "miss_count_const": 5}
+    assert configuration.totem(found) == {"token": 3000, "consensus": 5000, **rounds}
+    ours = {"token": 1000, "consensus": 250}
+    assert configuration.totem(configuration.with_totem(found, ours)) == ours | rounds
+    times = (*ours, *rounds)
     kept = [line.strip() for line in CONF.splitlines() if not line.strip().startswith(times)]
     assert [line.strip() for line in found.splitlines() if not line.strip().startswith(times)] == kept
     with pytest.raises(ValueError, match="0 totem"):

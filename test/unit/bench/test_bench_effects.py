@@ -42,7 +42,7 @@ class Lab:
         elif script.startswith("for file"):
             said = self.missing.get(node, "")
         elif script.startswith("corosync-cmapctl"):
-            times = {"token": 3000, "consensus": 5000}
+            times = {"token": 3000, "consensus": 5000, "seqno_unchanged_const": 30, "miss_count_const": 5}
             said = "".join(f"runtime.config.totem.{key} (u32) = {value}\n" for key, value in times.items())
         elif "target-role" in script:
             self.resources = {name: SimpleNamespace(nodes=(), managed=True) for name in self.group}
@@ -128,7 +128,8 @@ def test_configuration_is_changed_with_the_database_stopped(sent: list[Any], mon
     stop = next(number for number, line in enumerate(lab.done) if "target-role" in line)
     assert not any("corosync-cfgtool" in line for line in lab.done[:stop])
     kinds = [(node, command[0]) for node, _, command in sent]
-    assert kinds == [("db1", "cibadmin"), ("db1", "install"), ("db2", "install"), ("db1", "cibadmin")]
+    assert kinds == [("db1", "cibadmin"), ("db1", "sh"), ("db2", "sh"), ("db1", "cibadmin")]
+    assert sent[1][2][-1].startswith("install ") and "&& sync " in sent[1][2][-1]
     assert b"fence_ipmilan" not in sent[0][1] and b"LVM-activate" in sent[3][1] and b"token: 3000" in sent[1][1]
     assert found.now == BASELINE
     found.use(BASELINE)
@@ -212,7 +213,7 @@ def test_run_on_a_lab_that_fails_says_what_failed_and_raises_nothing(monkeypatch
 
     for name in ("wait_whole", "heal"):
         monkeypatch.setattr(measure, name, broken)
-    lab = SimpleNamespace(pillar={})
+    lab = SimpleNamespace(pillar={}, nodes=())
     run, whole = measure.play(lab, BY_ID["killed"], OURS, 1, tmp_path)
     assert not whole and not run.measured and run.findings == ["LabError: db1 is off"] * 3
 

@@ -50,3 +50,12 @@ def test_only_a_node_with_a_processor_of_its_own_can_be_told(
     monkeypatch.setattr(idle.os, "sched_getaffinity", lambda _pid: set(kept))
     assert idle.processor_of(SimpleNamespace(run=SimpleNamespace(root="/run")), "db2") == processor
     assert idle.processor_of(SimpleNamespace(run=SimpleNamespace(root="/run")), "db1") is None
+
+
+@pytest.mark.parametrize(("busy", "waited"), [(0, 1), (3, 4), (1000, 20)])
+def test_a_fault_waits_for_a_quiet_second_of_all_processors_but_not_for_ever(monkeypatch, busy, waited):
+    seconds = []
+    monkeypatch.setattr(idle, "time", SimpleNamespace(sleep=seconds.append))
+    monkeypatch.setattr(idle, "_read", lambda: {0: sum(seconds), 1: sum(seconds[busy:])})
+    idle.wait_quiet()
+    assert sum(seconds) == waited

@@ -61,7 +61,7 @@ def test_shipped_page_has_a_place_for_the_figures() -> None:
 def test_dry_run_prints_the_plan_and_touches_no_lab(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["--dry-run", "--rounds", "1", "--cases", "killed"]) == 0
     lines = capsys.readouterr().out.splitlines()
-    assert lines[:-1] == ["floor", "01-killed-ours", "01-killed-baseline"] and lines[-1].startswith("3 steps, about 2 min")
+    assert lines[:-1] == ["01-floor", "01-killed-ours", "01-killed-baseline"] and lines[-1].startswith("3 steps, about 2 min")
 
 
 @pytest.mark.parametrize("words", [["--rounds", "0"], ["--cases", "fire"]])

@@ -25,12 +25,18 @@ def test_formula_and_floor_are_measured_with_ours_before_anything_is_broken() ->
     assert [(item.kind, item.config) for item in found[:2]] == [(FORMULA, OURS), (FLOOR, OURS)]
 
 
+def test_each_round_has_its_floor_right_before_our_outages() -> None:
+    assert [item.name for item in items([BY_ID["hung"]], 2)] == [
+        "01-floor", "01-hung-ours", "01-hung-baseline", "02-hung-baseline", "02-floor", "02-hung-ours",
+    ]  # fmt: skip
+
+
 def test_formula_alone_needs_no_floor() -> None:
     assert [item.kind for item in items([], 5, OTHERS)] == [FORMULA, TOLD, BACKUP, CALM]
 
 
 def test_time_left_follows_what_was_measured() -> None:
-    left = items([BY_ID["killed"]], 3)[1:]
+    left = [item for item in items([BY_ID["killed"]], 3) if item.case]
     before = seconds_left(left, {})
     assert before == 6 * BY_ID["killed"].typical
     assert seconds_left(left, {("killed", OURS): [10.0, 20.0, 12.0]}) == 3 * 12.0 + 3 * BY_ID["killed"].typical

@@ -74,6 +74,18 @@ def test_machine_whose_firmware_is_busy_is_on_and_can_be_switched_off(node: Kern
     reap(pid)
 
 
+def test_firmware_can_be_ended_and_what_runs_after_it_is_left_alone(node: Kernel, tmp_path: Path):
+    began = tmp_path / "began"
+    Path(node.argv[0]).write_text(f"#!/bin/sh\nsleep 600 &\n: >{began}\nwait\n")
+    busy = node._replace(argv=("sh", "-c", uml._FIRMWARE.format(300.0), "sh", *node.argv), firmware=300.0)
+    pid = begun(busy)
+    until(lambda: kernel.end_firmware(busy) or began.exists(), PATIENCE, "the firmware goes on", 0.01)
+    kernel.end_firmware(busy)
+    assert len(kernel.members(pid)) == 2
+    assert kernel.kill(busy)
+    reap(pid)
+
+
 def test_kernel_keeps_no_lock_of_whoever_started_it(node: Kernel, tmp_path: Path):
     with (tmp_path / "lock").open("w") as lock:
         os.set_inheritable(lock.fileno(), True)
