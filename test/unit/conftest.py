@@ -5,5 +5,9 @@ from __future__ import annotations
 from hypothesis import HealthCheck, settings
 
 # `make test` gives these tests only the processor time that the lab leaves.
-settings.register_profile("patient", settings(deadline=None, suppress_health_check=[HealthCheck.too_slow]))
+# The same code gets the same examples on every machine.
+settings.register_profile(
+    "patient",
+    settings(derandomize=True, database=None, deadline=None, suppress_health_check=[HealthCheck.too_slow]),
+)
 settings.load_profile("patient")

@@ -37,9 +37,9 @@ def parse_report(text: str, system_id: str) -> dict[str, Any]:
     """
     try:
         sections = json.loads(text)["report"]
-        groups = [_group(section) for section in sections if section.get("vg")]
+        groups = [_group(section) for section in sections if section.get("vg") or section.get("lv")]
         orphans = [_pv(pv) for section in sections if not section.get("vg") for pv in section.get("pv", [])]
-    except (ValueError, KeyError, TypeError) as error:
+    except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise Unreadable("lvm fullreport", f"not the JSON that was expected ({error!r})", text[:200]) from error
     return {"installed": True, "system_id": system_id, "vgs": groups, "orphans": orphans}
 

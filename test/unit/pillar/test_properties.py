@@ -19,7 +19,7 @@ REMEDY = re.compile(
 )
 # Hypothesis needs seconds to learn all of Unicode.
 CHARACTERS = st.sampled_from("abnoy019 \t\n\r\0:-[]{}&*!|>'\"%@`#?,.~_<=/\\äß٣\ufeff\u00a0\u2028\U0001f600")
-quick = settings(max_examples=40, derandomize=True, database=None)
+quick = settings(max_examples=40)
 
 
 def spellings(value, schema):
