@@ -61,6 +61,16 @@ def test_all_mistakes_are_told_at_once(node: Node) -> None:
     assert "max_conections" in done["comment"] and "innodb_buffer_pool_sise" in done["comment"]
 
 
+def test_settings_mean_to_the_server_what_they_mean_in_a_file_of_its_own(node: Node) -> None:
+    settings = {"disable-log-bin": None, "maximum-sort_buffer_size": "8M", "report_host": "rack#4"}
+    node.made(small(node.flavour, **settings))
+    node.start()
+    assert node.sql("SELECT @@log_bin + 0, @@sort_buffer_size < 8388608, @@report_host") == "0\t1\track#4"
+    assert (
+        node.sql("SET sql_mode = ''; SET sort_buffer_size = 16777216; SELECT @@sort_buffer_size") == "8388608"
+    )
+
+
 def test_a_server_that_runs_is_not_disturbed(node: Node) -> None:
     node.made(small(node.flavour))
     node.start()

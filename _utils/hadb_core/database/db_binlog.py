@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_datadir
+from hadb_core.database import db_datadir, db_settings
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll, run
 
@@ -35,7 +35,8 @@ _POSITION = ("xtrabackup_binlog_info", "mariadb_backup_binlog_info")
 
 def switched_off(settings: Mapping[Any, Any]) -> bool:
     """Return whether a site has the server write no binary log; ``settings`` as the schema takes them."""
-    return any(str(key).replace("-", "_") == "skip_log_bin" for key in settings)
+    read = (db_settings.canonical(str(key), value) for key, value in settings.items())
+    return any(name == "skip_log_bin" and not db_settings.is_off(said) for name, said in read)
 
 
 def filesystem(run_all: RunAll, path: str) -> str:

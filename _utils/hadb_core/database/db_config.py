@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -13,6 +14,9 @@ HEADER = "# Managed by hadb. Settings come from the pillar, hadb:database:settin
 
 FILES_PER_CONNECTION = 5  # MariaDB wants max_connections * 5 files (mysqld.cc), MySQL less
 LEAST_FILES = 32768
+
+# A value up to its comment, which begins at any # outside of quotes.
+_UNCOMMENTED = re.compile(r"""(?:[^#'"]|'(?:\\.|[^'])*'?|"(?:\\.|[^"])*"?)*""")
 
 
 @dataclass(frozen=True)
@@ -39,7 +43,8 @@ def render(server: Server) -> str:
     """Return the whole option file. The caller has checked the settings with :func:`faults`."""
     lines = [HEADER.rstrip(), "[client]", f"socket = {server.socket}", "", "[mysqld]"]
     lines += [
-        name if value is None else f"{name} = {value}".rstrip() for name, value in effective(server).items()
+        name if value is None else f"{name} = {_written(value)}".rstrip()
+        for name, value in effective(server).items()
     ]
     return "\n".join(lines) + "\n"
 
@@ -59,10 +64,13 @@ def effective(server: Server) -> dict[str, str | None]:
     }
     chosen.update(_of_flavour(server.flavour))
     for key, value in server.settings.items():
-        name, said = db_settings.canonical(str(key), value)
+        name, said = _setting(server.flavour, str(key), value)
+        # The server skips it whatever stands behind the name.
+        if name == "skip_log_bin" and db_settings.is_off(said):
+            continue
         # What hadb writes itself is never loose: it has to count.
         loose = "loose_" if db_settings.is_loose(str(key)) and name not in chosen else ""
-        chosen[loose + _translated(server.flavour, name)] = said
+        chosen[loose + name] = said
     connections = int(chosen.get("max_connections", "0") or 0)
     chosen.setdefault("open_files_limit", str(max(LEAST_FILES, FILES_PER_CONNECTION * connections)))
     chosen.update({name: value for name, (value, _) in db_settings.DURABLE.items()})
@@ -78,8 +86,14 @@ def parse(text: str) -> dict[str, str]:
             group = line.strip("[]")
         elif line and line[0] not in "#;":
             name, _, value = line.partition("=")
-            found[f"{group}:{name.strip().replace('-', '_')}"] = value.strip()
+            found[f"{group}:{name.strip().replace('-', '_')}"] = value_of(value)
     return found
+
+
+def value_of(text: str) -> str:
+    """Return what stands behind a ``=`` as the server reads it: without a comment, and without quotes around it."""
+    value = _uncommented(text).strip()
+    return value[1:-1] if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"" else value
 
 
 def plan(path: str, there: str | None, wanted: str) -> Plan:
@@ -104,10 +118,7 @@ def plan(path: str, there: str | None, wanted: str) -> Plan:
 
 def keys(flavour: str, settings: Mapping[str, Any]) -> dict[str, str]:
     """Return the pillar's spelling of each setting by its name in the option file."""
-    return {
-        _translated(flavour, db_settings.canonical(str(key), value)[0]): str(key)
-        for key, value in settings.items()
-    }
+    return {_setting(flavour, str(key), value)[0]: str(key) for key, value in settings.items()}
 
 
 def of_server(text: str) -> dict[str, str]:
@@ -117,6 +128,23 @@ def of_server(text: str) -> dict[str, str]:
         for name, value in parse(text).items()
         if name.startswith("mysqld:")
     }
+
+
+def _setting(flavour: str, key: str, value: Any) -> tuple[str, str | None]:
+    name, said = db_settings.canonical(key, value)
+    return ("maximum_" if db_settings.is_limit(key) else "") + _translated(flavour, name), said
+
+
+def _written(value: str) -> str:
+    """Return a value in quotes where the server would cut a word at its ``#``; behind a blank that is a comment, as in YAML."""
+    kept = _uncommented(value)
+    if kept == value or kept[-1:].isspace():
+        return value
+    return f"'{value}'" if '"' in value else f'"{value}"'
+
+
+def _uncommented(text: str) -> str:
+    return next(_UNCOMMENTED.finditer(text))[0]
 
 
 def _of_flavour(flavour: str) -> dict[str, str]:

@@ -85,12 +85,22 @@ def canonical(key: str, value: Any) -> tuple[str, str | None]:
     name = key.strip().lower().replace("-", "_")
     name = name.removeprefix("loose_").removeprefix("maximum_")
     said = _said(value)
-    if name in _WHOLE:
-        return name, said or "ON"
+    if (whole := re.sub("^disable_", "skip_", name)) in _WHOLE:
+        return whole, said or "ON"
     for prefix, (given, denied) in _SWITCHES.items():
         if name.startswith(prefix):
-            return name.removeprefix(prefix), denied if said in ("0", "OFF") else given
+            return name.removeprefix(prefix), denied if is_off(said) else given
     return name, said
+
+
+def is_off(said: str | None) -> bool:
+    """Return whether a value denies what its name says."""
+    return (said or "").upper() in ("0", "OFF", "FALSE")
+
+
+def is_limit(key: str) -> bool:
+    """Return whether a setting is the most that a session may choose, and not what it begins with."""
+    return key.strip().lower().replace("-", "_").removeprefix("loose_").startswith("maximum_")
 
 
 def is_loose(key: str) -> bool:

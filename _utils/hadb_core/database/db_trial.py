@@ -190,7 +190,7 @@ def _lines(config: str) -> Iterator[tuple[str, str, str]]:
         if line.startswith("["):
             section = line.strip()
         elif section == "[mysqld]" and line.strip() and line[0] not in "#;":
-            yield line, name.strip().replace("-", "_").removeprefix("loose_"), value.strip()
+            yield line, name.strip().replace("-", "_").removeprefix("loose_"), db_config.value_of(value)
 
 
 def _below(path: str, place: str) -> bool:

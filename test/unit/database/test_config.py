@@ -232,7 +232,7 @@ def test_an_address_and_a_port_of_the_pillar_are_written() -> None:
     ("key", "value", "canonical"),
     [
         (" Skip-InnoDB-Doublewrite ", None, ("innodb_doublewrite", "OFF")),
-        ("disable_log_bin", 1, ("log_bin", "OFF")),
+        ("disable_log_bin", 1, ("skip_log_bin", "1")),
         ("enable-x", None, ("x", "ON")),
         ("loose-maximum-x", 5, ("x", "5")),
         ("skip-networking", None, ("skip_networking", "ON")),
@@ -245,6 +245,7 @@ def test_an_address_and_a_port_of_the_pillar_are_written() -> None:
         ("x", None, ("x", None)),
         ("x", "", ("x", "")),
         ("skip-x", False, ("x", "ON")),
+        ("skip-x", "false", ("x", "ON")),
         ("enable-x", 0, ("x", "OFF")),
         ("skip-slave-start", True, ("skip_slave_start", "ON")),
         ("x", True, ("x", "ON")),

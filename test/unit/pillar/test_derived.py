@@ -18,6 +18,9 @@ from hadb_core.pillar.document_faults import of_pillar
         ({"directory": "/backup", "log": None}, {}, True),
         ({"directory": "/backup", "log": "no"}, {}, False),
         ({"directory": "/backup"}, {"log-bin": "off"}, False),
+        ({"directory": "/backup"}, {"disable_log_bin": None}, False),
+        ({"directory": "/backup"}, {"loose-skip-log-bin": True}, False),
+        ({"directory": "/backup"}, {"skip-log-bin": False}, True),
     ],
 )
 def test_a_server_with_backups_writes_a_binary_log_unless_the_site_has_none(
