@@ -75,7 +75,9 @@ NODE = (
          before="cd $SCRATCH && apt-get -q download net-tools && dpkg --unpack net-tools_*.deb"),
     Call("hadb_write.finish_installation", PASSIVE, {}, lambda a, k: a is None,
          shows="[ \"$(dpkg-query -W -f '${Status}' net-tools)\" = 'install ok installed' ]", undo="dpkg --purge net-tools"),
-    Call("hadb_write.flush", PASSIVE, {}, lambda a, k: a is None),
+    # What is in memory only has `delalloc` between these two flags.
+    Call("hadb_write.flush", PASSIVE, {}, lambda a, k: a is None, before="echo new >/etc/hadb/new",
+         shows="filefrag -v /etc/hadb/new | grep -q last,eof", undo="rm /etc/hadb/new"),
 )  # fmt: skip
 
 BMC = (

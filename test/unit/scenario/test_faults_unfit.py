@@ -26,9 +26,9 @@ def tells(lab: FakeLab, *headlines: str, proofs: str = "proven") -> None:
     ]
 
 
-def test_there_are_twenty_one_ways_and_each_has_a_name_of_its_own() -> None:
+def test_there_are_twenty_two_ways_and_each_has_a_name_of_its_own() -> None:
     names = [scenario.name for scenario in faults.SCENARIOS]
-    assert len(faults.WAYS) == 21 and len(set(names)) == len(names) == 21 + len(faults.HARMLESS)
+    assert len(faults.WAYS) == 22 and len(set(names)) == len(names) == 22 + len(faults.HARMLESS)
 
 
 def test_the_node_is_spoilt_and_mended_before_the_other_one_has_power_again(lab: FakeLab) -> None:
