@@ -49,10 +49,13 @@ def measure(lab: Lab, rounds: int, directory: Path, keep: Keep, tell: Callable[[
 
 
 def seconds(words: str) -> float:
-    """Return the first time that is told in words. Raises AssertionError when there is none."""
-    told = _SECONDS.search(words)
+    """Return the last time that is told before the cause: outages that follow each other closely are in one line.
+
+    Raises AssertionError when there is none.
+    """
+    told = _SECONDS.findall(words.partition(": ")[0])
     assert told, f"no outage is told: {words}"
-    return float(told[1])
+    return float(told[-1])
 
 
 def _said(lab: Lab, verb: str, *words: str) -> dict[str, Any]:

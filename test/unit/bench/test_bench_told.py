@@ -32,3 +32,8 @@ def test_each_verb_has_to_come_close_to_the_client() -> None:
         ("0.50 (2.5 s, 3 switchovers)", False),
     ]
     assert told_verdict.checks({}) == []
+
+
+def test_of_outages_in_one_line_the_last_one_counts() -> None:
+    line = "2026-12-25 01:56:11 db2 -> db1, at least 54 s, db1 -> db2, 4.1 s: no answer within 3 s"
+    assert told.seconds(line) == 4.1
