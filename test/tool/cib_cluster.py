@@ -69,7 +69,11 @@ power() {
     esac
 }
 case $word in
-    /dev/stdin) while read -r _ _ word; do power "$word"; done ;;
+    /dev/stdin)
+        while read -r command rest; do
+            if [ "$command" = echo ]; then echo "$rest" | tr -d '"'; else power "${rest#power }"; fi
+        done
+        ;;
     *) power "$word" ;;
 esac
 """
