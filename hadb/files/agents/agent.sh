@@ -32,7 +32,8 @@ log() {
 fail() {
     fail_code=$1
     shift
-    log err "$*"
+    # For this level journald puts all that it has on the disk. A node that is fenced next would lose its last half minute.
+    log crit "$*"
     echo "ocf-exit-reason:$*" >&2
     exit "$fail_code"
 }
