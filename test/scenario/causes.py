@@ -49,7 +49,9 @@ CAUSES: Mapping[str, str] = {
          "packets of a heartbeat cable lost"), _HEARTBEAT),
     **dict.fromkeys(("server killed", "server killed again and again", "killed in a huge transaction",
                      "server killed in maintenance"), _KILLED),
-    **dict.fromkeys(("all storage paths of the active lost", "all storage paths of the passive lost", "both lose the array",
+    # Only the journal of the node that was fenced knows that it had waited.
+    "all storage paths of the active lost": f"at least .* {_PATHS}",
+    **dict.fromkeys(("all storage paths of the passive lost", "both lose the array",
                      "array lost while the server starts", "switchover to a node without the array"), _PATHS),
     # The second node's reboot comes after the move.
     "both nodes upgraded by one command": f"{_MOVED}|{_SHUT}",

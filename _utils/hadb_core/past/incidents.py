@@ -43,7 +43,7 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     """
     every = sorted(set(said))
     events = {line: event for line in every if (event := _event(line))}
-    lines = list(_news(_unwanted(every, events), events))
+    lines = list(_news(_confirmed(list(_unwanted(every, events)), events), events))
     events = {line: events[line] for line in lines if line in events}
     known = {line: sign for line in lines if (sign := signs.read(line))}
     away = outages.outages(events.values())
@@ -103,6 +103,8 @@ def _causes(found: Sequence[Sign], sources: Collection[str]) -> Sequence[Sign]:
 def _event(line: Said) -> Event | None:
     if re.search(signs.BOOT, line.text):
         return Event(line.at, outages.BOOTED, line.node)
+    if re.search(signs.STALL, line.text):
+        return Event(line.at, outages.STALLED, line.node)
     return outages.event(line.at, line.text)
 
 
@@ -118,6 +120,21 @@ def _unwanted(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[S
             leaving[lost] = min(leaving[lost], one.at + outages.SAME)
             continue
         yield one
+
+
+def _confirmed(lines: Sequence[Said], events: Mapping[Said, Event]) -> list[Said]:
+    """Leave out the loss of a node that went on to fence the other one: without a heartbeat each calls the other lost."""
+    kept = []
+    fenced_next = ""
+    for one in reversed(lines):
+        what = events[one].what if one in events else ""
+        if what == outages.FENCED:
+            fenced_next = events[one].node
+        elif what == outages.STARTED or (what == outages.BOOTED and one.node != fenced_next):
+            fenced_next = ""
+        if what != outages.LOST or one.node != fenced_next:
+            kept.append(one)
+    return kept[::-1]
 
 
 def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]:

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
 
-LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED = (
-    "lost", "fenced", "not fenced", "failed", "stopping", "started", "not started", "booted"
+LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED, STALLED = (
+    "lost", "fenced", "not fenced", "failed", "stopping", "started", "not started", "booted", "stalled"
 )  # fmt: skip
 _NODE = r"(?P<node>\w[\w.-]*)"
 _SAID = {
@@ -32,6 +32,8 @@ WORDS = (
 """What journalctl is to look for: the rest of a journal is not even sent."""
 # What takes the database away from a node. Where nobody saw a node go, its next start says so.
 _GONE = (LOST, FAILED, STOPPING, BOOTED)
+# Seconds before a failure within which a stall was its beginning: the storage's bound for errors (docs/decisions/0012).
+_STALL = 30.0
 SAME = 5.0
 """Seconds within which both nodes, and several of their programs, say the same of one event."""
 
@@ -47,7 +49,7 @@ class Event(NamedTuple):
 class Outage(NamedTuple):
     """The database was away from ``at`` on, for ``seconds``; None when the journals do not say since when.
 
-    ``at_least``: nobody saw its node go, so that the time begins with the node's next boot.
+    ``bound``: ``at least`` or ``at most``, where the journals have not seen all of it.
     """
 
     at: float
@@ -55,7 +57,7 @@ class Outage(NamedTuple):
     source: str
     target: str
     troubles: tuple[str, ...]
-    at_least: bool = False
+    bound: str = ""
 
 
 def event(at: float, message: str) -> Event | None:
@@ -81,12 +83,7 @@ def outages(events: Iterable[Event]) -> list[Outage]:
             continue
         home = home or _former(since, one.node)
         if home:
-            # What happened to the other node did not take the database away.
-            about = [past for past in since if past.node == home and past.what in _GONE]
-            began = about[0].at if about else None
-            away = None if began is None else round(one.at - began, 1)
-            unseen = bool(about) and about[0].what == BOOTED
-            found.append(Outage(began or one.at, away, home, one.node, _troubles(since), unseen))
+            found.append(_outage(home, since, one))
         home, since = one.node, []
     return found
 
@@ -98,8 +95,27 @@ def way(outage: Outage) -> str:
         if outage.source != outage.target
         else f"again on {outage.target}"
     )
-    away = "" if outage.seconds is None else f", {'at least ' * outage.at_least}{outage.seconds:g} s"
+    away = "" if outage.seconds is None else ", " + f"{outage.bound} {outage.seconds:g} s".lstrip()
     return f"{moved}{away}" + "".join(f", {trouble}" for trouble in outage.troubles)
+
+
+def _outage(home: str, events: Sequence[Event], end: Event) -> Outage:
+    # What happened to the other node did not take the database away.
+    own = [one for one in events if one.node == home]
+    gone = next((one for one in own if one.what in _GONE), None)
+    if gone is None:
+        return Outage(end.at, None, home, end.node, _troubles(events))
+    first = next((one for one in own if one.what == STALLED and 0 <= gone.at - one.at <= _STALL), gone)
+    seconds = round(end.at - first.at, 1)
+    return Outage(first.at, seconds, home, end.node, _troubles(events), _bound(first, events))
+
+
+def _bound(first: Event, events: Sequence[Event]) -> str:
+    if first.what in (BOOTED, STALLED):
+        return "at least"
+    # A node that is lost takes the end of its journal along, and may have served meanwhile.
+    other = {one.what for one in events if one.node != first.node and one.at > first.at}
+    return "at most" if LOST in other and NOT_STARTED not in other else ""
 
 
 def _once(events: Iterable[Event]) -> Iterator[Event]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from hadb_core.resources import SERVER
+from hadb_core.resources import FILESYSTEM, SERVER
 
 
 class Said(NamedTuple):
@@ -40,6 +40,11 @@ SHUTDOWN = (
 LEAVING = r"Stopping pacemaker\.service"
 _STOPPED = r"Stopping (corosync|pacemaker)\.service"
 ON_PURPOSE = f"{SHUTDOWN}|{_STOPPED}"
+_NO_PATH = r"remaining active paths: 0\b"
+_NO_WRITE = r"^writing to (\S+) (?:failed$|takes longer than)"
+_NO_ANSWER = r"the server \(process \d+\) lives, but does not answer"
+STALL = f"{_NO_PATH}|{_NO_WRITE}|{_NO_ANSWER}"
+"""What a node says only after it has waited in vain, and its clients with it."""
 _RULES = (
     ("pacemaker-fenced", r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)", "somebody had {1} fenced"),
     ("systemd(?:-logind)?", SHUTDOWN, "somebody shut {node} down or rebooted it"),
@@ -49,7 +54,7 @@ _RULES = (
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stood still: frozen, panicked, or starting again by itself"),
-    ("multipathd", r"remaining active paths: 0\b", "{node} had lost every path to a LUN"),
+    ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
     # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.
     ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> LUN \S+ (?:cannot be read|is not there)",
      "{1} had lost every path to a LUN"),
@@ -60,8 +65,10 @@ _RULES = (
     (r"pacemaker-\w+", r"No space left on device", "the root filesystem of {node} was full"),
     (_SERVER_LOG, r"(?:Disk|The table '[^']*') is full|No space left on device|Errcode: 28\b", "the volume of the database was full"),
     ("kernel", r"Aborting journal on device (\S+?)(?:-\d+)?\.?$", "{node} could not write to its disk ({1})"),
+    (r"filesystem\(\S+\)", _NO_WRITE, "{node} could not write to its disk ({1})"),
+    (r"filesystem\(\S+\)", r"^(?:the kernel shut down )?(\S+) (?:after an error|is read-only)$", "{1} on {node} took no more writes"),
     (_SERVER_LOG, r"(unknown (?:variable|option) '[^']*')", "the server on {node} refused its configuration: {1}"),
-    (r"server\(\S+\)", r"the server \(process \d+\) lives, but does not answer", "the server on {node} hung: it lived, but did not answer"),
+    (r"server\(\S+\)", _NO_ANSWER, "the server on {node} hung: it lived, but did not answer"),
     (r"server\(\S+\)", r"the server \(process \d+\) hangs: killing it", "the server on {node} hung: it did not stop"),
     (r"server\(\S+\)", r"the server \(process \d+\) ended with status 137", "the server on {node} was killed (signal 9)"),
     (r"server\(\S+\)", r"the server \(process \d+\) ended with status (\d+)", "the server on {node} ended by itself, with status {1}"),
@@ -83,7 +90,8 @@ _RULES = (
 _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
-            "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", f"server({SERVER})")  # fmt: skip
+            "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", f"server({SERVER})",
+            f"filesystem({FILESYSTEM})")  # fmt: skip
 """Whose lines in the journal count."""
 WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)
 """What journalctl is to look for in them: the rest of a journal is not even sent."""

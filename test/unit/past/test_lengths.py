@@ -1,0 +1,90 @@
+"""How long an outage is said to have taken, where the journals have not seen all of it or contradict each other."""
+
+from __future__ import annotations
+
+import pytest
+
+from hadb_core.past.incidents import incidents, line
+from hadb_core.past.signs import Said
+
+DAY = 86400
+OTHER = {"db1": "db2", "db2": "db1"}
+NO_PATH = ("multipathd", "360014051000000000000000000000000: remaining active paths: 0")
+
+
+def controller(at, node, text):
+    return Said(at, node, "pacemaker-controld", f" notice: {text}")
+
+
+def started(at, node):
+    return controller(at, node, f"Result of start operation for db-server on {node}: OK")
+
+
+def stopping(at, node):
+    return controller(at, node, f"Requesting local execution of stop operation for db-server on {node}")
+
+
+def lost(at, node):
+    return controller(at, OTHER[node], f"Node {node} state is now lost")
+
+
+def fenced(at, node):
+    by = OTHER[node]
+    return controller(
+        at, by, f"Peer {node} was terminated (reboot) by {by} on behalf of pacemaker-fenced.1224@{by}: OK"
+    )
+
+
+def booted(at, node):
+    return Said(at, node, "kernel", "Linux version 6.12.57 (debian-kernel@lists.debian.org)")
+
+
+def history(*said):
+    """Return what became of a database that runs on db1, without dates and causes."""
+    return [line(one)[20:].partition(": ")[0] for one in incidents([started(0, "db1"), *said]) if one.counts]
+
+
+TAKEOVER = (lost(1010, "db1"), fenced(1010.5, "db1"), started(1015, "db2"))
+
+
+@pytest.mark.parametrize(
+    "stall",
+    [
+        NO_PATH,
+        ("filesystem(db-fs)", "writing to /srv/db failed"),
+        ("filesystem(db-fs)", "writing to /srv/db takes longer than 30 s"),
+        ("server(db-server)", "the server (process 1540) lives, but does not answer within 6 s: nothing"),
+    ],
+)
+def test_clients_have_waited_since_before_a_stall_was_noticed(stall):
+    assert history(Said(1000, "db1", *stall), *TAKEOVER) == ["db1 -> db2, at least 15 s, db1 fenced"]
+
+
+@pytest.mark.parametrize(("at", "node"), [(500, "db1"), (1000, "db2")], ids=["long before", "of the standby"])
+def test_another_stall_is_no_part_of_the_outage(at, node):
+    assert history(Said(at, node, *NO_PATH), *TAKEOVER) == ["db1 -> db2, 5 s, db1 fenced"]
+
+
+def test_a_node_that_is_lost_after_a_move_may_have_served():
+    moved = (stopping(1000, "db1"), lost(1020, "db2"), fenced(1021, "db2"), started(1025, "db1"))
+    assert history(*moved) == ["again on db1, at most 25 s, db2 fenced"]
+    assert history(*moved, started(1004, "db2")) == ["db1 -> db2, 4 s, db2 -> db1, 5 s, db2 fenced"]
+
+
+SPLIT = (lost(1000, "db1"), lost(1000, "db2"), fenced(1003, "db2"), booted(1100, "db2"))
+
+
+def test_the_winner_of_a_fence_race_has_not_lost_the_database():
+    assert history(*SPLIT, stopping(DAY, "db1"), started(DAY + 4, "db2")) == ["db2 fenced", "db1 -> db2, 4 s"]
+
+
+def test_a_later_crash_of_that_winner_is_news():
+    assert history(*SPLIT, booted(DAY, "db1"), started(DAY + 40, "db1")) == [
+        "db2 fenced",
+        "again on db1, at least 40 s",
+    ]
+
+
+def test_a_node_that_had_to_boot_was_lost_whomever_it_fences_then():
+    back = (lost(1000, "db1"), booted(1100, "db1"), fenced(1130, "db2"), started(1135, "db1"))
+    assert history(*back) == ["again on db1, 135 s, db2 fenced"]
