@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -20,6 +21,8 @@ _SECONDS = 120
 # A path that comes and goes says the same all day: the newest lines, and the end of the server's log.
 _LINES = 5000
 _LOG = 1 << 20  # bytes
+# Of one file of the journal; an empty one has 0.
+_FIRST_ENTRY = re.compile(r"^Head realtime timestamp: .*\(([1-9a-f][0-9a-f]*)\)$", re.MULTILINE)
 
 
 def __virtual__() -> str:
@@ -34,7 +37,7 @@ def said(days: float = 30) -> list[list[Any]]:
         How far to look back; the journal may not reach so far.
 
     ``[[seconds since 1970, "corosync", "[KNET  ] link: host: 2 link: 0 is down"], ...]``. ``salt-run hadb.history`` and ``hadb.why``
-    join both nodes'.
+    join both nodes'. The first line, ``journal begins``, says from when on nothing is missing.
 
     CLI Example:
 
@@ -42,7 +45,20 @@ def said(days: float = 30) -> list[list[Any]]:
 
         salt db1 hadb.said days=1
     """
-    return [*_journal(float(days) * 86400), *_server(float(days) * 86400)]
+    seconds = float(days) * 86400
+    journal = list(_journal(seconds))
+    begins = _oldest() if len(journal) < _LINES else min(line[0] for line in journal)
+    return [[begins, *signs.BEGINS], *journal, *_server(seconds)]
+
+
+def _oldest() -> float:
+    """Return the time of the journal's first entry; it may have been rotated, or kept in memory only."""
+    headers = run(
+        __salt__["cmd.run_all"], ["journalctl", "--system", "--header"], answers=(0, 1), timeout=_SECONDS
+    ).out
+    return min(
+        (int(first, 16) / _MICROSECONDS for first in _FIRST_ENTRY.findall(headers)), default=time.time()
+    )
 
 
 def _journal(seconds: float) -> Iterator[list[Any]]:

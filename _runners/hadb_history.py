@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
 import hadb_salt
@@ -11,7 +12,7 @@ from hadb_core.orch import remote
 from hadb_core.past import incidents
 from hadb_core.past import picture as drawn
 from hadb_core.past.incidents import Incident
-from hadb_core.past.signs import Said
+from hadb_core.past.signs import BEGINS, Said
 
 __virtualname__ = "hadb"
 
@@ -93,4 +94,5 @@ def _incidents(cluster: str | None, days: float) -> tuple[list[Incident], dict[s
         for at, speaker, text in told
     ]
     silent = {node: reason["error"] for node, reason in answered["failed"].items()}
+    lines += [Said(math.inf, node, *BEGINS) for node in silent]
     return incidents.incidents(lines), {"not read": silent} if silent else {}

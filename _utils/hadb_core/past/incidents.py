@@ -46,7 +46,8 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     lines = list(_news(_confirmed(list(_unwanted(every, events)), events), events))
     events = {line: events[line] for line in lines if line in events}
     known = {line: sign for line in lines if (sign := signs.read(line))}
-    away = outages.outages(events.values())
+    begins = {line.node: line.at for line in every if (line.speaker, line.text) == signs.BEGINS}
+    away = outages.outages(events.values(), begins)
     groups = _groups([line for line in lines if line in known or line in events], away)
     return [
         _incident(

@@ -6,7 +6,7 @@ Messages are those of Pacemaker 2.1 and 3.0. What is not known is left out, neve
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
@@ -34,6 +34,8 @@ WORDS = (
 _GONE = (LOST, FAILED, STOPPING, BOOTED)
 # Seconds before a failure within which a stall was its beginning: the storage's bound for errors (docs/decisions/0012).
 _STALL = 30.0
+# Seconds without a word, after which the database may be on a node whose journal is missing.
+_SILENCE = 60.0
 SAME = 5.0
 """Seconds within which both nodes, and several of their programs, say the same of one event."""
 
@@ -49,7 +51,7 @@ class Event(NamedTuple):
 class Outage(NamedTuple):
     """The database was away from ``at`` on, for ``seconds``; None when the journals do not say since when.
 
-    ``bound``: ``at least`` or ``at most``, where the journals have not seen all of it.
+    ``bound``: ``at least`` or ``at most``, where the journals have not seen all of it. ``target`` is empty where they have not seen its end.
     """
 
     at: float
@@ -69,15 +71,22 @@ def event(at: float, message: str) -> Event | None:
     return None
 
 
-def outages(events: Iterable[Event]) -> list[Outage]:
+def outages(events: Iterable[Event], begins: Mapping[str, float] | None = None) -> list[Outage]:
     """Return every outage that has ended, in order. The first start that the journals know ends none.
 
     events
         Those of both nodes, at one clock.
+    begins
+        From when on each node's journal is there. Only that tells of a start of the database on this node.
     """
-    found, since = [], []
+    found = []
+    since: list[Event] = []
     home = ""
     for one in _once(sorted(events)):
+        silent = bool(since) and one.at - since[-1].at > _SILENCE
+        if silent and (left := _out_of_sight(home, since, begins or {})):
+            found.append(Outage(left.at, None, left.node, "", _troubles(since)))
+            home, since = "", []
         if one.what != STARTED:
             since.append(one)
             continue
@@ -90,22 +99,33 @@ def outages(events: Iterable[Event]) -> list[Outage]:
 
 def way(outage: Outage) -> str:
     """Return for a person where the database went, how long it took, and what was in the way."""
-    moved = (
-        f"{outage.source} -> {outage.target}"
-        if outage.source != outage.target
-        else f"again on {outage.target}"
-    )
+    if not outage.target:
+        moved = f"ended on {outage.source}, the other node's journal is missing"
+    elif outage.source == outage.target:
+        moved = f"again on {outage.target}"
+    else:
+        moved = f"{outage.source} -> {outage.target}"
     away = "" if outage.seconds is None else ", " + f"{outage.bound} {outage.seconds:g} s".lstrip()
     return f"{moved}{away}" + "".join(f", {trouble}" for trouble in outage.troubles)
 
 
+def _gone(home: str, events: Sequence[Event]) -> Event | None:
+    """Return what took the database from its node; what happened to the other one did not."""
+    return next((one for one in events if one.node == home and one.what in _GONE), None)
+
+
+def _out_of_sight(home: str, events: Sequence[Event], begins: Mapping[str, float]) -> Event | None:
+    """Return what took the database from its node, if the other one's journal of that time is missing."""
+    gone = _gone(home or _former(events, ""), events)
+    return gone if gone and any(gone.at < at for node, at in begins.items() if node != gone.node) else None
+
+
 def _outage(home: str, events: Sequence[Event], end: Event) -> Outage:
-    # What happened to the other node did not take the database away.
-    own = [one for one in events if one.node == home]
-    gone = next((one for one in own if one.what in _GONE), None)
+    gone = _gone(home, events)
     if gone is None:
         return Outage(end.at, None, home, end.node, _troubles(events))
-    first = next((one for one in own if one.what == STALLED and 0 <= gone.at - one.at <= _STALL), gone)
+    stalls = (one for one in events if (one.what, one.node) == (STALLED, home))
+    first = next((one for one in stalls if 0 <= gone.at - one.at <= _STALL), gone)
     seconds = round(end.at - first.at, 1)
     return Outage(first.at, seconds, home, end.node, _troubles(events), _bound(first, events))
 

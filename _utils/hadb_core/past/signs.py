@@ -20,6 +20,10 @@ class Said(NamedTuple):
     text: str
 
 
+BEGINS = ("journal", "begins")
+"""Speaker and text of the line that marks from when on a node's journal was read."""
+
+
 class Sign(NamedTuple):
     """A line that is known to tell a cause; the lower the ``rank``, the nearer to the root."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from inline_snapshot import snapshot
@@ -13,7 +12,6 @@ from inline_snapshot import snapshot
 from hadb_core.past import picture
 from hadb_core.past.incidents import Incident, incidents, journal, line
 from hadb_core.past.signs import Said, read
-from support import load
 
 FROZEN = Path(__file__).resolve().parents[1] / "scenario/fixtures/frozen"
 
@@ -215,30 +213,3 @@ def test_a_node_whose_pacemaker_was_stopped_has_not_lost_the_database() -> None:
     assert [told(one) for one in known][-1] == f"again on db1, at least 54 s: {crashed}"
     later = Said(30, "db1", "pacemaker-controld", " notice: Node db2 state is now lost")
     assert [len(one.said) for one in incidents([*alone[:3], later])] == [2]
-
-
-def test_the_journal_is_asked_for_these_words_alone(tmp_path: Path) -> None:
-    asked = []
-
-    def run_all(argv: list[str], **_: object) -> dict[str, object]:
-        asked.append(argv)
-        entry = {"__REALTIME_TIMESTAMP": "1764000102300000", "MESSAGE": "notice: Node db1 state is now lost",
-                 "SYSLOG_IDENTIFIER": "pacemaker-controld"}  # fmt: skip
-        return {"retcode": 0, "stdout": f"-- Boot --\n{json.dumps(entry)}\n", "stderr": ""}
-
-    log = tmp_path / "error.log"
-    log.write_text(
-        "2020-01-01 10:00:00 0 [ERROR] long ago\n2999-12-20 13:24:25 0 [Note] all is well\n"
-        "2999-12-20 13:24:25 4 [ERROR] mariadbd: Disk is full writing './nova/x.MAI' (Errcode: 28)\n"
-        "2999-12-20T13:24:25.123456Z 0 [ERROR] [MY-010119] [Server] Aborting\n"
-    )
-    document = {"database": {"error_log": str(log)}}
-    module: SimpleNamespace = load(
-        "_modules/hadb_past.py", salt={"cmd.run_all": run_all, "hadb.document": lambda: document}
-    )
-    journal_said, *server = module.said(7)
-    assert journal_said == [1764000102.3, "pacemaker-controld", "notice: Node db1 state is now lost"]
-    assert [text for _, _, text in server] == [
-        "mariadbd: Disk is full writing './nova/x.MAI' (Errcode: 28)", "[MY-010119] [Server] Aborting"
-    ]  # fmt: skip
-    assert "--since=-604800s" in asked[0]

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
+
 import pytest
 
 from hadb_core.past.incidents import incidents, line
-from hadb_core.past.signs import Said
+from hadb_core.past.signs import BEGINS, Said
 
 DAY = 86400
 OTHER = {"db1": "db2", "db2": "db1"}
@@ -88,3 +90,40 @@ def test_a_later_crash_of_that_winner_is_news():
 def test_a_node_that_had_to_boot_was_lost_whomever_it_fences_then():
     back = (lost(1000, "db1"), booted(1100, "db1"), fenced(1130, "db2"), started(1135, "db1"))
     assert history(*back) == ["again on db1, 135 s, db2 fenced"]
+
+
+UNKNOWN = "ended on db1, the other node's journal is missing"
+
+
+@pytest.mark.parametrize("left", [stopping, booted])
+@pytest.mark.parametrize("begins", [math.inf, DAY + 100], ids=["is still off", "keeps its journal in memory"])
+def test_the_time_on_a_node_without_a_journal_is_no_outage(left, begins):
+    back = (lost(DAY, "db2"), fenced(DAY + 1, "db2"), started(DAY + 5, "db1"))
+    assert history(Said(begins, "db2", *BEGINS), left(1000, "db1"), *back) == [
+        UNKNOWN,
+        "db2 -> db1, 5 s, db2 fenced",
+    ]
+
+
+def test_nor_is_the_time_that_was_rotated_out_of_its_journal():
+    again = (stopping(DAY, "db2"), started(DAY + 3, "db2"))
+    assert history(Said(5000, "db2", *BEGINS), stopping(1000, "db1"), *again) == [
+        UNKNOWN,
+        "again on db2, 3 s",
+    ]
+
+
+@pytest.mark.parametrize(("begins", "seconds"), [(500, 3600), (math.inf, 3)])
+def test_an_outage_that_was_seen_whole_is_told_whole(begins, seconds):
+    restart = (stopping(1000, "db1"), started(1000 + seconds, "db1"))
+    assert history(Said(begins, "db2", *BEGINS), *restart) == [f"again on db1, {seconds} s"]
+
+
+def test_the_journal_of_the_node_that_is_left_tells_a_slow_takeover_alone():
+    said = [
+        Said(math.inf, "db2", *BEGINS),
+        stopping(1000, "db1"),
+        lost(DAY, "db2"),
+        started(DAY + 900, "db1"),
+    ]
+    assert [away.seconds for one in incidents(said) for away in one.outages] == [None, 900]
