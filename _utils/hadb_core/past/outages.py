@@ -5,6 +5,7 @@ Messages are those of Pacemaker 2.1 and 3.0. What is not known is left out, neve
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -51,7 +52,7 @@ class Event(NamedTuple):
 class Outage(NamedTuple):
     """The database was away from ``at`` on, for ``seconds``; None when the journals do not say since when.
 
-    ``bound``: ``at least`` or ``at most``, where the journals have not seen all of it. ``target`` is empty where they have not seen its end.
+    ``bound``: ``at least`` or ``at most``, where the journals have not seen all of it. ``source`` or ``target`` is empty where they do not tell it.
     """
 
     at: float
@@ -87,12 +88,17 @@ def outages(events: Iterable[Event], begins: Mapping[str, float] | None = None) 
         if silent and (left := _out_of_sight(home, since, begins or {})):
             found.append(Outage(left.at, None, left.node, "", _troubles(since)))
             home, since = "", []
+        elif silent and one.what == BOOTED and not home:
+            # The start that follows is this node's own recovery: it does not show that a node lost before had the database.
+            since = [past for past in since if past.what != LOST]
         if one.what != STARTED:
             since.append(one)
             continue
         home = home or _former(since, one.node)
         if home:
             found.append(_outage(home, since, one))
+        elif boot := _blackout(since, begins or {}):
+            found.append(_outage(boot.node, since[since.index(boot) :], one)._replace(source=""))
         home, since = one.node, []
     return found
 
@@ -101,6 +107,8 @@ def way(outage: Outage) -> str:
     """Return for a person where the database went, how long it took, and what was in the way."""
     if not outage.target:
         moved = f"ended on {outage.source}, the other node's journal is missing"
+    elif not outage.source:
+        moved = f"back on {outage.target}"
     elif outage.source == outage.target:
         moved = f"again on {outage.target}"
     else:
@@ -118,6 +126,12 @@ def _out_of_sight(home: str, events: Sequence[Event], begins: Mapping[str, float
     """Return what took the database from its node, if the other one's journal of that time is missing."""
     gone = _gone(home or _former(events, ""), events)
     return gone if gone and any(gone.at < at for node, at in begins.items() if node != gone.node) else None
+
+
+def _blackout(events: Sequence[Event], begins: Mapping[str, float]) -> Event | None:
+    """Return the boot of a node that the other one did not see go, though both journals reach back further."""
+    whole = max(begins.values(), default=math.inf) + _SILENCE
+    return next((one for one in events if one.what == BOOTED and one.at > whole), None)
 
 
 def _outage(home: str, events: Sequence[Event], end: Event) -> Outage:

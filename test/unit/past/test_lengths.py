@@ -5,8 +5,11 @@ from __future__ import annotations
 import math
 
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from hadb_core.past.incidents import incidents, line
+from hadb_core.past.outages import way
 from hadb_core.past.signs import BEGINS, Said
 
 DAY = 86400
@@ -127,3 +130,87 @@ def test_the_journal_of_the_node_that_is_left_tells_a_slow_takeover_alone():
         started(DAY + 900, "db1"),
     ]
     assert [away.seconds for one in incidents(said) for away in one.outages] == [None, 900]
+
+
+@pytest.mark.parametrize(
+    ("begins", "told"), [(0, ["back on db1, at least 40 s"]), (DAY, [])], ids=["an old cluster", "a new one"]
+)
+def test_a_blackout_counts_though_the_start_before_it_is_forgotten(begins, told):
+    said = [
+        *(Said(begins, node, *BEGINS) for node in OTHER),
+        booted(DAY, "db2"),
+        booted(DAY + 5, "db1"),
+        started(DAY + 40, "db1"),
+    ]
+    assert [way(away) for one in incidents(said) for away in one.outages] == told
+
+
+def happening(what, at, home):
+    """Return what the journals say of it, and where the database starts, if it does."""
+    other = OTHER[home]
+
+    def loss(node):
+        return [lost(at, node), fenced(at + 1, node), booted(at + 120, node)]
+
+    return {
+        "switchover": ([stopping(at, home)], other),
+        "restart": ([stopping(at, home)], home),
+        "active lost": (loss(home), other),
+        "standby lost": (loss(other), None),
+        "split": ([lost(at, home), *loss(other)], None),
+        "blackout": ([booted(at, home), booted(at, other)], home),
+        "paths away for a moment": ([Said(at, home, *NO_PATH)], None),
+    }[what]
+
+
+def lived(days):
+    """Return the journals of a cluster to which something happens each day, and its outages."""
+    said, ways, home = [started(0, "db1")], [], "db1"
+    for day, what in enumerate(days, 1):
+        lines, target = happening(what, day * DAY, home)
+        said += lines
+        if target:
+            said.append(started(day * DAY + 10, target))
+            ways.append((day * DAY, 10, target))
+            home = target
+    return said, ways
+
+
+def measured(said):
+    return [
+        (away.at, away.seconds, away.target)
+        for one in incidents(said)
+        for away in one.outages
+        if away.seconds is not None
+    ]
+
+
+DAYS = st.lists(
+    st.sampled_from(
+        [
+            "switchover",
+            "restart",
+            "active lost",
+            "standby lost",
+            "split",
+            "blackout",
+            "paths away for a moment",
+        ]
+    ),
+    max_size=8,
+)
+BEGIN = st.integers(0, 9).map(lambda day: day * DAY)
+
+
+@given(DAYS)
+def test_whole_journals_tell_every_outage_as_it_was(days):
+    said, ways = lived(days)
+    assert measured(said) == ways
+
+
+@settings(max_examples=500)
+@given(DAYS, st.fixed_dictionaries({"db1": BEGIN, "db2": BEGIN}))
+def test_wherever_the_journals_begin_no_outage_is_made_up(days, begins):
+    said, ways = lived(days)
+    kept = [one for one in said if one.at >= begins[one.node]]
+    assert set(measured([*kept, *(Said(at, node, *BEGINS) for node, at in begins.items())])) <= set(ways)
