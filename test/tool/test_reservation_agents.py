@@ -135,8 +135,9 @@ class Node:
 def node(tmp_path: Path) -> Iterator[Node]:
     found = Node(tmp_path)
     yield found
-    # A watcher that nobody wants ends at its next look.
-    (tmp_path / "state/db-lvm.watcher").unlink(missing_ok=True)
+    # A watcher that nobody wants ends at its next look, also one that has yet to write its number.
+    if (tmp_path / "state").exists():
+        (tmp_path / "state").rename(tmp_path / "state.ended")
 
 
 def started(node: Node, **more: str) -> None:
