@@ -32,8 +32,13 @@ log() {
 fail() {
     fail_code=$1
     shift
-    # For this level journald puts all that it has on the disk. A node that is fenced next would lose its last half minute.
-    log crit "$*"
+    # A node that is fenced next would lose the last half minute of its journal. journald's own sync after a message of the level
+    # crit does not come for one from logger.
+    (
+        log err "$*"
+        wait
+        exec timeout 10 journalctl --sync
+    ) </dev/null >/dev/null 2>&1 &
     echo "ocf-exit-reason:$*" >&2
     exit "$fail_code"
 }

@@ -111,6 +111,16 @@ def test_a_volume_that_cannot_be_closed_is_named(node: Node) -> None:
     )
 
 
+def test_a_failure_is_logged_and_then_put_on_the_disk_while_nobody_waits(node: Node) -> None:
+    disk = node.here / "disk"
+    os.mkfifo(disk)
+    node.program("logger", f'echo "$*" >{node.here}/journal')
+    node.program("journalctl", f'[ "$1" = --sync ] && cat {node.here}/journal >{disk}')
+    assert node.run("lvm", "start").returncode
+    kept = subprocess.run(["cat", disk], capture_output=True, text=True, timeout=60).stdout
+    assert kept == "-p daemon.err -t lvm -- parameter vgname is not set\n"
+
+
 def test_what_is_wrong_on_one_node_does_not_forbid_the_other(node: Node) -> None:
     """Pacemaker starts a resource nowhere after exit code 6."""
     node.program("mount", "")
