@@ -46,7 +46,7 @@ CAUSES: Mapping[str, str] = {
     **dict.fromkeys(
         ("one heartbeat cable cut", "both heartbeat cables cut", "both cables cut in one direction",
          "both cables cut, pings are dropped",
-         "packets of a heartbeat cable lost"), _HEARTBEAT),
+         "packets of a heartbeat cable lost", "packets of the last heartbeat cable lost"), _HEARTBEAT),
     **dict.fromkeys(("server killed", "server killed again and again", "killed in a huge transaction",
                      "server killed in maintenance"), _KILLED),
     # Only the journal of the node that was fenced knows that it had waited.

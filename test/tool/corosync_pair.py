@@ -99,6 +99,21 @@ class Pair:
         for namespace in self.namespace.values():
             _ip("netns", "exec", namespace, "nft", f"add table netdev cut; {rule}")
 
+    def disturb(self, milliseconds: int) -> None:
+        """Let db1 hear nothing on any cable for so long; the kernel ends it, however busy this machine is."""
+        rules = (
+            "add table ip noise",
+            "add set ip noise lost { type inet_proto; flags timeout; }",
+            "add chain ip noise in { type filter hook input priority 0; }",
+            "add rule ip noise in ip protocol @lost drop",
+            f"add element ip noise lost {{ udp timeout {milliseconds}ms }}",
+        )
+        _ip("netns", "exec", self.namespace["db1"], "nft", "; ".join(rules))
+
+    def switch_off(self, link: int) -> None:
+        """Take db1's interface down: its kernel answers each packet with an error."""
+        _ip("-n", self.namespace["db1"], "link", "set", f"hb{link}", "down")
+
     def heal(self, link: int) -> None:
         """Mend a cable."""
         for namespace in self.namespace.values():

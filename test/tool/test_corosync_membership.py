@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -110,6 +111,35 @@ def test_a_cut_cable_shows_its_link_down_and_costs_no_member(nodes: Pair, corosy
     assert corosync._cmap("stats")["stats.srp.gather_entered"] == rounds, "the token was lost"
 
 
+def test_a_short_silence_or_an_interface_that_goes_down_costs_no_token(nodes: Pair, corosync: SimpleNamespace) -> None:
+    def count(what: str) -> int:
+        return corosync._cmap("stats")[f"stats.{what}"]
+
+    def wait_for_pongs(many: int) -> None:
+        pongs = "knet.node2.link1.rx_pong_packets"
+        enough = count(pongs) + many
+        until(lambda: count(pongs) >= enough)
+
+    def costs_the_token(fault: Callable[[], None], pongs_a_second: float) -> bool:
+        # libknet is more patient with a link in its first ten seconds.
+        wait_for_pongs(int(11 * pongs_a_second))
+        before = count("srp.gather_entered")
+        fault()
+        wait_for_pongs(int(4 * pongs_a_second))
+        return count("srp.gather_entered") > before
+
+    ours = wanted(token=3000, token_retransmits_before_loss_const=10)
+    for node in NODES:
+        nodes.configure(node, re.sub(r".*knet_p[io]ng.*\n", "", ours), KEY)
+    formed(nodes, corosync)
+    assert costs_the_token(lambda: nodes.disturb(1800), 1.25), "with Corosync's own ping times it does"
+    for node in NODES:
+        nodes.configure(node, ours, KEY)
+    corosync.reload()
+    assert not costs_the_token(lambda: nodes.disturb(1800), 5)
+    assert not costs_the_token(lambda: nodes.switch_off(0), 5)
+
+
 def test_a_node_alone_after_boot_waits_for_the_other(nodes: Pair, corosync: SimpleNamespace) -> None:
     nodes.start("db1")
     until(lambda: members(corosync) == ["db1"])
@@ -139,7 +169,7 @@ def test_a_token_change_waits_for_a_reload_which_reaches_both_nodes(
     formed(nodes, corosync)
     for node in NODES:
         nodes.configure(node, wanted(token=2000), KEY)
-    assert corosync.pending()["changes"] == {"totem.token": {"old": "1000", "new": "2000"}}
+    assert corosync.pending()["changes"]["totem.token"] == {"old": "1000", "new": "2000"}
     corosync.reload()
     until(lambda: corosync.pending()["changes"] == {})
     other = joined(nodes.run_all("db2"))

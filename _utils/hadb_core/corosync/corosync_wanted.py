@@ -21,6 +21,9 @@ _ROUNDS = (Entry("seqno_unchanged_const", "3"), Entry("miss_count_const", "2"))
 # ms. Corosync's own bounds (exec/totemconfig.c): its join timeout, and the shortest time between two retransmits.
 _JOIN, _RETRANSMIT = 50, 30
 
+# ms. How often knet's heartbeat thread wakes; any other interval between pings is rounded up to a multiple of it.
+_PING = 200
+
 # knet can have eight links, numbered 0 to 7 (corosync.conf(5), "linknumber").
 MAX_LINKS = 8
 
@@ -41,8 +44,7 @@ def wanted(cluster_name: str, nodes: Mapping[str, Sequence[str]], settings: Mapp
     Node ids follow the sorted names, so that both nodes write the same file. Several links are
     all used at once (``active``): knet needs up to ten seconds to give up a link that has just
     come up, so with Corosync's default (``passive``) a cable cut then costs the token and with
-    it the membership; see docs/decisions/0031. Red Hat supports ``passive`` only. The ping times
-    stay Corosync's own.
+    it the membership; see docs/decisions/0031. Red Hat supports ``passive`` only.
 
     Raises :class:`~hadb_core.errors.Invalid` with every fault of the input.
     """
@@ -57,7 +59,7 @@ def wanted(cluster_name: str, nodes: Mapping[str, Sequence[str]], settings: Mapp
         *([Entry("link_mode", "active")] if links > 1 else []),
         *(Entry(key, str(settings[key])) for key in _TOTEM if key in settings),
         *_ROUNDS,
-        *(_interface(link, settings["port"]) for link in range(links)),
+        *(_interface(link, settings["port"], _pings(settings["token"], links)) for link in range(links)),
     ]
     quorum = (Entry("provider", "corosync_votequorum"), Entry("two_node", "1"), Entry("wait_for_all", "1"))
     # The journal is syslog on Debian; a log file of its own would be a second place to look.
@@ -93,8 +95,19 @@ def timing_faults(settings: Mapping[str, Any]) -> list[str]:
     return faults
 
 
-def _interface(link: int, port: int) -> Section:
-    return Section("interface", (Entry("linknumber", str(link)), Entry("mcastport", str(port + link))))
+def _pings(token: int, links: int) -> tuple[Entry, ...]:
+    """Return when knet gives a link up and takes it back; meanwhile it sends nothing on it (docs/decisions/0031)."""
+    # One of several has to go within the token: an interface that is switched off holds up the others. The only one need not.
+    timeout = token * 7 // 10 if links > 1 else token * 2
+    return (
+        Entry("knet_ping_interval", str(_PING)),
+        Entry("knet_ping_timeout", str(timeout)),
+        Entry("knet_pong_count", "1"),
+    )
+
+
+def _interface(link: int, port: int, pings: Sequence[Entry]) -> Section:
+    return Section("interface", (Entry("linknumber", str(link)), Entry("mcastport", str(port + link)), *pings))
 
 
 def _node(name: str, addresses: Sequence[str], number: int) -> Section:

@@ -61,6 +61,13 @@ def lose_packets(stage: Stage) -> None:
     stage.watch(CALM)
 
 
+def lose_packets_of_the_last_cable(stage: Stage) -> None:
+    """One heartbeat cable is cut, and the other loses one packet in twenty for a minute: a lost ping is no lost node."""
+    stage.lab.verb("cut", "hb1")
+    stage.lab.verb("cut", "hb2", "--loss", "5")
+    stage.watch(60)
+
+
 def lose_clients(stage: Stage) -> None:
     """The active node loses the network of its clients, of Salt and of its peer's BMC: it stays, and the cluster tells.
 
@@ -155,6 +162,7 @@ SCENARIOS = (
              eyes="san1"),
     Scenario("clients of both lost", lose_all_clients, budget=_AWAY + FAILOVER, explained=DEVICES, cases=("N6",), eyes="san1"),
     Scenario("virtual address taken by a third machine", take_address, budget=2 * FAILOVER, cases=("N7",)),
+    Scenario("packets of the last heartbeat cable lost", lose_packets_of_the_last_cable, cases=("N4",)),
     Scenario("long packets of a heartbeat cable lost", lose_long_packets, cases=("N8",)),
     Scenario("announcement of the address lost", lose_announcement, budget=FAILOVER, cases=("N10",)),
 )  # fmt: skip

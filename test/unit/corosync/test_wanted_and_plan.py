@@ -256,6 +256,11 @@ def test_what_other_clusters_have_in_their_files_is_known() -> None:
     assert {"uidgid[a].uid", "uidgid[b].gid"} <= set(flatten(parse(text)))
 
 
+def test_the_only_link_is_not_given_up_before_the_token() -> None:
+    bonded = wanted("nova-db", {node: links[:1] for node, links in NODES.items()}, SETTINGS)
+    assert int(flatten(bonded)["totem.interface[0].knet_ping_timeout"]) > SETTINGS["token"]
+
+
 def test_the_wanted_file_is_written_whole() -> None:
     timing = {"consensus": 3600, "token_retransmits_before_loss_const": 10}
     assert wanted("nova-db", NODES, SETTINGS | timing) == snapshot(
@@ -281,11 +286,23 @@ def test_the_wanted_file_is_written_whole() -> None:
                         Entry(key="miss_count_const", value="2"),
                         Section(
                             name="interface",
-                            items=(Entry(key="linknumber", value="0"), Entry(key="mcastport", value="5405")),
+                            items=(
+                                Entry(key="linknumber", value="0"),
+                                Entry(key="mcastport", value="5405"),
+                                Entry(key="knet_ping_interval", value="200"),
+                                Entry(key="knet_ping_timeout", value="2100"),
+                                Entry(key="knet_pong_count", value="1"),
+                            ),
                         ),
                         Section(
                             name="interface",
-                            items=(Entry(key="linknumber", value="1"), Entry(key="mcastport", value="5406")),
+                            items=(
+                                Entry(key="linknumber", value="1"),
+                                Entry(key="mcastport", value="5406"),
+                                Entry(key="knet_ping_interval", value="200"),
+                                Entry(key="knet_ping_timeout", value="2100"),
+                                Entry(key="knet_pong_count", value="1"),
+                            ),
                         ),
                     ),
                 ),
