@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 import time
+from bisect import bisect
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -43,7 +44,9 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     """
     every = sorted(set(said))
     events = {line: event for line in every if (event := _event(line))}
-    lines = list(_news(_confirmed(list(_unwanted(every, events)), events), events))
+    alive = _mutual(events)
+    lines = [line for line in _unwanted(every, events) if line not in alive]
+    lines = list(_news(lines, events))
     events = {line: events[line] for line in lines if line in events}
     known = {line: sign for line in lines if (sign := signs.read(line))}
     begins = {line.node: line.at for line in every if (line.speaker, line.text) == signs.BEGINS}
@@ -123,19 +126,15 @@ def _unwanted(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[S
         yield one
 
 
-def _confirmed(lines: Sequence[Said], events: Mapping[Said, Event]) -> list[Said]:
-    """Leave out the loss of a node that went on to fence the other one: without a heartbeat each calls the other lost."""
-    kept = []
-    fenced_next = ""
-    for one in reversed(lines):
-        what = events[one].what if one in events else ""
-        if what == outages.FENCED:
-            fenced_next = events[one].node
-        elif what == outages.STARTED or (what == outages.BOOTED and one.node != fenced_next):
-            fenced_next = ""
-        if what != outages.LOST or one.node != fenced_next:
-            kept.append(one)
-    return kept[::-1]
+def _mutual(events: Mapping[Said, Event]) -> set[Said]:
+    """Return the lines in which both nodes call each other lost: both live, and may meet again before one is fenced."""
+    losses = [line for line, event in events.items() if event.what == outages.LOST]
+    times = [line.at for line in losses]
+
+    def around(at: float) -> list[Said]:
+        return losses[bisect(times, at - outages.SAME) : bisect(times, at + outages.SAME)]
+
+    return {line for line in losses if any(other.node != line.node for other in around(line.at))}
 
 
 def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]:

@@ -32,7 +32,7 @@ WORDS = (
 )
 """What journalctl is to look for: the rest of a journal is not even sent."""
 # What takes the database away from a node. Where nobody saw a node go, its next start says so.
-_GONE = (LOST, FAILED, STOPPING, BOOTED)
+_GONE = (LOST, FENCED, FAILED, STOPPING, BOOTED)
 # Seconds before a failure within which a stall was its beginning: the storage's bound for errors (docs/decisions/0012).
 _STALL = 30.0
 # Seconds without a word, after which the database may be on a node whose journal is missing.
@@ -90,7 +90,7 @@ def outages(events: Iterable[Event], begins: Mapping[str, float] | None = None) 
             home, since = "", []
         elif silent and one.what == BOOTED and not home:
             # The start that follows is this node's own recovery: it does not show that a node lost before had the database.
-            since = [past for past in since if past.what != LOST]
+            since = [past for past in since if past.what not in (LOST, FENCED)]
         if one.what != STARTED:
             since.append(one)
             continue

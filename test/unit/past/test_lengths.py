@@ -83,6 +83,12 @@ def test_the_winner_of_a_fence_race_has_not_lost_the_database():
     assert history(*SPLIT, stopping(DAY, "db1"), started(DAY + 4, "db2")) == ["db2 fenced", "db1 -> db2, 4 s"]
 
 
+def test_nodes_that_lost_each_other_serve_until_one_is_fenced():
+    apart = (lost(1000, "db1"), lost(1000.1, "db2"))
+    assert history(*apart, stopping(DAY, "db1"), started(DAY + 4, "db2")) == ["db1 -> db2, 4 s"]
+    assert history(*apart, fenced(1300, "db1"), started(1304, "db2")) == ["db1 -> db2, 4 s, db1 fenced"]
+
+
 def test_a_later_crash_of_that_winner_is_news():
     assert history(*SPLIT, booted(DAY, "db1"), started(DAY + 40, "db1")) == [
         "db2 fenced",
