@@ -26,9 +26,7 @@ _SERVER = "$(readlink -f /usr/sbin/mysqld)"
 _CLEANUP = "crm resource cleanup fence-{active}"
 _AGENT = "/usr/lib/ocf/resource.d/hadb/server"
 # Until Pacemaker has looked for the server there, and was told that there is no such program.
-_LOOKED = (
-    f"timeout {_SETTLED} sh -c 'until crm_mon -1 --output-as=xml | grep -q Not.installed; do sleep 0.2; done'"
-)
+_LOOKED = f"timeout {_SETTLED} sh -c 'until crm_mon -1 --output-as=xml | grep -qi not.installed; do sleep 0.2; done'"
 _HIDE = r"""sed -i /global_filter/d {0}; printf 'devices {{\n\tglobal_filter = ["r|.*|"]\n}}\n' >>{0}"""
 
 
@@ -229,8 +227,9 @@ SCENARIOS = tuple(
     Scenario(
         f"unfit, {way.name}",
         partial(become_unfit, way=way),
-        fenced=("active",) if way.ends in (None, _fenced) else (),
-        perhaps=("passive",) if way.stuck else () if way.ends in (None, _fenced) else ("active",),
+        # The first fencing is waited for; a node that is stuck may take the record of it along.
+        fenced=("active",) if way.ends in (None, _fenced) and not way.stuck else (),
+        perhaps=("active", "passive") if way.stuck else () if way.ends in (None, _fenced) else ("active",),
         fencing_fails=("active", "passive") if way.stuck else ("active",),
         budget=FAILOVER if way in HARMLESS else COLD_START,
         explained=RESOURCES,
