@@ -49,7 +49,7 @@ CAUSES: Mapping[str, str] = {
          "packets of a heartbeat cable lost", "packets of the last heartbeat cable lost"), _HEARTBEAT),
     **dict.fromkeys(("server killed", "server killed again and again", "killed in a huge transaction",
                      "server killed in maintenance"), _KILLED),
-    # Only the journal of the node that was fenced knows that it had waited.
+    # Clients have waited long before the node was fenced.
     "all storage paths of the active lost": f"at least .* {_PATHS}",
     **dict.fromkeys(("all storage paths of the passive lost", "both lose the array",
                      "array lost while the server starts", "switchover to a node without the array"), _PATHS),

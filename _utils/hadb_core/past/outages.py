@@ -24,6 +24,7 @@ _SAID = {
     STOPPING: rf"Requesting local execution of stop operation for {SERVER} on {_NODE}",
     STARTED: rf"Result of start operation for {SERVER} on {_NODE}: (?:OK|ok)",
     NOT_STARTED: rf"Result of start operation for (?:{VOLUME}|{FILESYSTEM}|{SERVER}) on {_NODE}: (?!OK|ok)",
+    STALLED: rf"Setting hadb-fitness\[{_NODE}\].* -> LUN \S+ cannot be read",
 }
 _PATTERNS = {what: re.compile(pattern) for what, pattern in _SAID.items()}
 WORDS = (

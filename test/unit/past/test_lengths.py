@@ -56,6 +56,7 @@ TAKEOVER = (lost(1010, "db1"), fenced(1010.5, "db1"), started(1015, "db2"))
     "stall",
     [
         NO_PATH,
+        ("pacemaker-attrd", "notice: Setting hadb-fitness[db1]: fit -> LUN 360014051 cannot be read"),
         ("filesystem(db-fs)", "writing to /srv/db failed"),
         ("filesystem(db-fs)", "writing to /srv/db takes longer than 30 s"),
         ("server(db-server)", "the server (process 1540) lives, but does not answer within 6 s: nothing"),
