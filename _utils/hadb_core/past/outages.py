@@ -150,7 +150,8 @@ def _bound(first: Event, events: Sequence[Event]) -> str:
         return "at least"
     # A node that is lost takes the end of its journal along, and may have served meanwhile.
     other = {one.what for one in events if one.node != first.node and one.at > first.at}
-    return "at most" if LOST in other and NOT_STARTED not in other else ""
+    twice = sum((one.what, one.node) == (LOST, first.node) for one in events) > 1
+    return "at most" if twice or (LOST in other and NOT_STARTED not in other) else ""
 
 
 def _once(events: Iterable[Event]) -> Iterator[Event]:
@@ -159,6 +160,9 @@ def _once(events: Iterable[Event]) -> Iterator[Event]:
         if one.at - last.get((one.what, one.node), -SAME) >= SAME:
             yield one
         last[one.what, one.node] = one.at
+        # A server may be started and stopped again within that time.
+        if one.what in (STARTED, STOPPING):
+            last.pop((STOPPING if one.what == STARTED else STARTED, one.node), None)
 
 
 def _former(events: Sequence[Event], target: str) -> str:

@@ -77,6 +77,17 @@ def test_a_node_that_is_lost_after_a_move_may_have_served():
     assert history(*moved, started(1004, "db2")) == ["db1 -> db2, 4 s, db2 -> db1, 5 s, db2 fenced"]
 
 
+def test_so_may_one_that_is_lost_a_second_time():
+    twice = (lost(1000, "db1"), booted(1020, "db1"), lost(1050, "db1"), started(1090, "db1"))
+    assert history(*twice) == ["again on db1, at most 90 s"]
+
+
+def test_a_start_that_follows_another_within_seconds_ends_its_outage():
+    restarts = (stopping(1000, "db1"), started(1002, "db1"), stopping(1003, "db1"), started(1006, "db1"))
+    moved = (stopping(DAY, "db1"), started(DAY + 4, "db2"))
+    assert history(*restarts, *moved) == ["again on db1, 2 s, again on db1, 3 s", "db1 -> db2, 4 s"]
+
+
 SPLIT = (lost(1000, "db1"), lost(1000, "db2"), fenced(1003, "db2"), booted(1100, "db2"))
 
 
