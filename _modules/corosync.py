@@ -14,7 +14,7 @@ from typing import Any
 
 import salt.utils.data
 
-from hadb_core import files
+from hadb_core import arguments, files
 from hadb_core.corosync import corosync_authkey, corosync_conf, corosync_plan, sealing
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.process import run
@@ -296,6 +296,7 @@ def authkey_export(recipient_pem: str) -> str:
     return sealing.seal(key, recipient_pem)
 
 
+@arguments.checked
 def authkey_import(sealed: str, replace: bool = False) -> str:
     """Take over the key that another node exported for this minion; refused when this node has another one.
 

@@ -11,7 +11,7 @@ import pathlib
 import pwd
 from typing import Any
 
-from hadb_core import files
+from hadb_core import arguments, files
 from hadb_core.database import db_backup, db_binlog, db_client, db_datadir, db_facts, db_server, db_serving
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import turn
@@ -33,6 +33,7 @@ def _run(argv: list[str], **how: Any) -> Result:
     return run(__salt__["cmd.run_all"], argv, **how)
 
 
+@arguments.checked
 def restore(
     directory: str,
     name: str = "",
@@ -88,6 +89,7 @@ def restore(
     return {"name": backup.name, "old": old}
 
 
+@arguments.checked
 def restore_database(
     directory: str,
     database: str,

@@ -22,6 +22,7 @@ from typing import Any
 
 import salt.utils.path
 
+from hadb_core import arguments
 from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.fencing import ipmi_answers, ipmi_passwords, redfish
 from hadb_core.fencing.ipmi_refusal import LoginFailed
@@ -100,7 +101,8 @@ def login(
         return {"power": None, "cause": error.cause, "reason": error.reason, "remedy": error.remedy}
 
 
-def power(address: str, action: str) -> None:
+@arguments.checked
+def power(address: str, action: str | bool, test: bool = False) -> dict[str, str] | None:
     """Switch the machine of this BMC.
 
     **Safety:** Pacemaker does not know of it; a node of the cluster is fenced with ``stonith_admin``.
@@ -109,6 +111,8 @@ def power(address: str, action: str) -> None:
         ``on``, ``off``, ``cycle``, ``reset``, ``soft`` (asks the operating system) or ``diag`` (NMI).
     address
         The BMC's address.
+    test
+        Dry run: only say what would be done.
 
     CLI Example:
 
@@ -116,9 +120,16 @@ def power(address: str, action: str) -> None:
 
         salt db1 ipmitool.power 10.20.0.102 on
     """
+    if isinstance(action, bool):
+        # Salt reads a command line as YAML, where these two words are booleans.
+        action = "on" if action else "off"
     if action not in _ACTIONS:
         raise Refused(f"{action!r} is no power action", f"one of {', '.join(_ACTIONS)}")
-    _ask(_account(address), "chassis", "power", action)
+    account = _account(address)
+    if test:
+        return {"would": f"send `chassis power {action}` to {address}"}
+    _ask(account, "chassis", "power", action)
+    return None
 
 
 def chassis_status(address: str) -> dict[str, str]:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import salt.utils.path
 
+from hadb_core import arguments
 from hadb_core.errors import CommandFailed, HadbError, Invalid, NotReady, Refused, Unreadable
 from hadb_core.pacemaker import (
     cib_agents,
@@ -152,6 +153,7 @@ def configuration():
     }
 
 
+@arguments.checked
 def plan(document, allow_restart=False):
     """
     Return what ``apply`` would change, what Pacemaker would do then, and whether it is refused.
@@ -265,6 +267,7 @@ def simulate(document=None, standby=None, online=None, lost=None, move=None, ban
     return cib_simulation.answer(_simulated(changed), _simulated(cib), cib)
 
 
+@arguments.checked
 def apply(document, allow_restart=False):
     """
     Bring what is wanted into the CIB as one transaction: one patch, one epoch, one transition.

@@ -6,6 +6,7 @@ checks the names that it is given, waits until the cluster has settled, and tell
 
 import time
 
+from hadb_core import arguments
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
 from hadb_core.pacemaker.cib_group import GROUP
@@ -75,7 +76,8 @@ def settled(timeout=120, expected=None):
         time.sleep(_PAUSE)
 
 
-def standby(node, timeout=120):
+@arguments.checked
+def standby(node, timeout=120, test=False):
     """
     Put a node into standby, until ``online`` is called: its resources move away.
 
@@ -83,6 +85,8 @@ def standby(node, timeout=120):
         Its name in the cluster.
     timeout
         Seconds to wait until everything has moved.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns. ``pacemaker.simulate standby=db2`` tells before what will move.
 
@@ -92,11 +96,15 @@ def standby(node, timeout=120):
 
         salt db1 pacemaker.standby db2
     """
-    _attribute("--node", _known(node), "--name", "standby", "--update", "on", "--lifetime", "forever")
+    _known(node)
+    if test:
+        return {"would": f"put {node} in standby"}
+    _attribute("--node", node, "--name", "standby", "--update", "on", "--lifetime", "forever")
     return settled(timeout)
 
 
-def online(node, timeout=120):
+@arguments.checked
+def online(node, timeout=120, test=False):
     """
     End a node's standby, the lasting one and the one until its next restart.
 
@@ -104,6 +112,8 @@ def online(node, timeout=120):
         Its name in the cluster.
     timeout
         Seconds to wait until everything that belongs there has started.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns.
 
@@ -114,17 +124,22 @@ def online(node, timeout=120):
         salt db1 pacemaker.online db2
     """
     _known(node)
+    if test:
+        return {"would": f"bring {node} online"}
     for lifetime in ("forever", "reboot"):
         _attribute("--node", node, "--name", "standby", "--delete", "--lifetime", lifetime)
     return settled(timeout)
 
 
-def maintenance(enabled):
+@arguments.checked
+def maintenance(enabled, test=False):
     """
     Switch the maintenance mode of the whole cluster; in it Pacemaker starts, stops and monitors nothing.
 
     enabled
         ``True`` or ``False``.
+    test
+        Dry run: only say what would be done.
 
     Returns whether the cluster is in maintenance mode now. Resources go on running and are not watched;
     a node that is lost is still fenced.
@@ -138,11 +153,14 @@ def maintenance(enabled):
     if not isinstance(enabled, bool):
         raise Invalid([f"maintenance takes True or False, not {enabled!r}"])
     _running()
+    if test:
+        return {"would": f"switch maintenance mode {'on' if enabled else 'off'}"}
     _attribute("--name", "maintenance-mode", *(["--update", "true"] if enabled else ["--delete"]))
     return _status()["cluster"]["maintenance"]
 
 
-def cleanup(resource=None, timeout=120):
+@arguments.checked
+def cleanup(resource=None, timeout=120, test=False):
     """
     Forget failures, so that Pacemaker tries again.
 
@@ -151,6 +169,8 @@ def cleanup(resource=None, timeout=120):
     timeout
         Seconds to wait until Pacemaker has nothing left to do, and again until what was tried anew runs. 0 waits
         for neither.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns. Refuses when Pacemaker is still at work after that time: a cleanup takes the
     resource from the node's executor for a moment, and a start that meets this ends the controller's connection to it.
@@ -165,6 +185,8 @@ def cleanup(resource=None, timeout=120):
     state = _running()
     if resource is not None:
         _objects(resource)
+    if test:
+        return {"would": f"clear the failures of {resource or 'all resources'}"}
     if state["cluster"]["dc"] and timeout >= 1 and _busy(timeout):
         raise Refused(
             f"Pacemaker is still at work after {timeout} s, and a cleanup now could meet an action that is just being started",
@@ -174,7 +196,8 @@ def cleanup(resource=None, timeout=120):
     return settled(timeout)
 
 
-def move(node, resource=GROUP, timeout=_MOVE, force=False):
+@arguments.checked
+def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False):
     """
     Move a resource to another node and leave no constraint behind.
 
@@ -186,6 +209,8 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False):
         Seconds that the move may take.
     force
         Move also where ``takeover`` says that the node could not run it.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns; where the resource is not on the node afterwards (it went back, or the
     time was too short), that is lacking. Refuses when an operator's own preference or ban would be lifted
@@ -204,6 +229,8 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False):
         return settled(timeout)
     if not force:
         _refuse_unable(__salt__["pacemaker.takeover"](node, resource), resource)
+    if test:
+        return {"would": f"move {resource} to {node}"}
     # A preference that this node does not live to lift would take the database back to a node that fails, as soon as that returns.
     limit = f"--lifetime=PT{timeout}S"
     try:
@@ -217,7 +244,8 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False):
     return {**answer, "settled": not lacking, "lacking": lacking}
 
 
-def stop(resource=GROUP, timeout=_MOVE):
+@arguments.checked
+def stop(resource=GROUP, timeout=_MOVE, test=False):
     """
     Stop a resource, and what needs it, until ``start`` is called.
 
@@ -225,6 +253,8 @@ def stop(resource=GROUP, timeout=_MOVE):
         The id of a resource or group; default: the database group.
     timeout
         Seconds that the stop may take.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns. ``status`` lists it among the holds, and no run of hadb lifts it.
 
@@ -235,6 +265,8 @@ def stop(resource=GROUP, timeout=_MOVE):
         salt db1 pacemaker.stop
     """
     objects = _objects(resource)
+    if test:
+        return {"would": f"stop {resource}"}
     _target_role(resource, "--set-parameter=target-role", "--parameter-value=Stopped")
     answer = settled(timeout, [])
     found = _status()["resources"]
@@ -243,7 +275,8 @@ def stop(resource=GROUP, timeout=_MOVE):
     return {**answer, "settled": not lacking, "lacking": lacking}
 
 
-def start(resource=GROUP, timeout=_MOVE):
+@arguments.checked
+def start(resource=GROUP, timeout=_MOVE, test=False):
     """
     End what ``stop`` or ``crm resource stop`` has begun.
 
@@ -251,6 +284,8 @@ def start(resource=GROUP, timeout=_MOVE):
         The id of a resource or group; default: the database group.
     timeout
         Seconds that the start may take.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns.
 
@@ -261,11 +296,14 @@ def start(resource=GROUP, timeout=_MOVE):
         salt db1 pacemaker.start
     """
     _objects(resource)
+    if test:
+        return {"would": f"start {resource}"}
     _target_role(resource, "--delete-parameter=target-role")
     return settled(timeout)
 
 
-def ban(resource, node, timeout=120):
+@arguments.checked
+def ban(resource, node, timeout=120, test=False):
     """
     Forbid a resource to run on a node, until ``clear`` is called.
 
@@ -275,6 +313,8 @@ def ban(resource, node, timeout=120):
         The node's name in the cluster.
     timeout
         Seconds to wait until it has left the node.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns. ``status`` lists the ban among the holds, and no run of hadb lifts it.
 
@@ -286,11 +326,14 @@ def ban(resource, node, timeout=120):
     """
     _known(node)
     _objects(resource)
+    if test:
+        return {"would": f"ban {resource} from {node}"}
     _run(["crm_resource", "--ban", "--resource", resource, "--node", node])
     return settled(timeout)
 
 
-def clear(resource, node=None, timeout=120):
+@arguments.checked
+def clear(resource, node=None, timeout=120, test=False):
     """
     Lift the bans and preferences of a resource that ``ban`` or a tool's ``move`` has left.
 
@@ -300,6 +343,8 @@ def clear(resource, node=None, timeout=120):
         Only those for this node; default: all.
     timeout
         Seconds to wait until everything has settled.
+    test
+        Dry run: only say what would be done.
 
     Returns what ``settled`` returns. Constraints of the configuration are not touched.
 
@@ -312,11 +357,14 @@ def clear(resource, node=None, timeout=120):
     _running()
     _objects(resource)
     only = [] if node is None else ["--node", _known(node)]
+    if test:
+        return {"would": f"lift the bans and preferences of {resource} for {node or 'all nodes'}"}
     _run(["crm_resource", "--clear", "--resource", resource, *only])
     return settled(timeout)
 
 
-def fence(node, confirm):
+@arguments.checked
+def fence(node, confirm, test=False):
     """
     Fence a node: its power is cut, now.
 
@@ -324,6 +372,8 @@ def fence(node, confirm):
         Its name in the cluster.
     confirm
         The node's name again. Anything else refuses.
+    test
+        Dry run: only say what would be done.
 
     Returns the newest entry of the fencing history, as a list. Waits until fencing has ended, 600 s at most;
     raises an error when it failed.
@@ -336,6 +386,8 @@ def fence(node, confirm):
     """
     if confirm != _known(node):
         raise Refused(f"{node} is not fenced without a confirmation", f"call it with confirm={node}")
+    if test:
+        return {"would": f"fence {node}"}
     _run(["stonith_admin", "--reboot", node], timeout=_FENCE)
     return _status()["fencing_history"][:1]
 

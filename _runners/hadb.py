@@ -18,7 +18,7 @@ import salt.runner
 import hadb_clusters
 import hadb_salt
 import hadb_watch
-from hadb_core import resources
+from hadb_core import arguments, resources
 from hadb_core.database import db_backup
 from hadb_core.findings import absent, is_error, report, unfenceable
 from hadb_core.orch import preflight, progress, proofs, rehearsal, takeover
@@ -58,10 +58,15 @@ def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, An
 
         salt-run hadb.deploy
     """
-    if isinstance(test, str):
+    if test and cluster is None and arguments.flag(test) is None:
         # Elsewhere a cluster's name comes first; here version 1 has `test`.
-        return deploy(cluster=test)
-    kwarg: dict[str, Any] = {"test": bool(test)}
+        return _deploy(cluster=test)
+    return _deploy(test, cluster)
+
+
+@_told
+def _deploy(test: bool = False, cluster: str | None = None) -> dict[str, Any]:
+    kwarg: dict[str, Any] = {"test": test}
     if cluster:
         kwarg["pillar"] = {"hadb_cluster": cluster}
     minions = _minions(cluster)

@@ -22,7 +22,7 @@ def __virtual__() -> str:
 
 
 @hadb_salt.told(lambda: __context__)
-def adopt(first: str, second: str, to: str = "", yes: bool = False) -> Any:
+def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool = False) -> Any:
     """
     Take over a pair that somebody built by hand, while its database runs.
 
@@ -32,6 +32,8 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False) -> Any:
         A file for the pillar, ``/srv/pillar/hadb.sls``, which must not be there yet; default: print it.
     yes
         Do it. Without this only what would be done is told.
+    test
+        Dry run, also with ``yes`` or ``to``.
 
     The first call writes the pair's pillar, as ``hadb.discover`` does for blank nodes. When that is in place, the next one says what
     would go and what it costs, and with ``yes=True`` the pair is hadb's: `hadb.orch.adopt`, then `hadb.orch`. Interrupted, it can be
@@ -48,10 +50,10 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False) -> Any:
     master = hadb_salt.functions(__opts__, first)
     settings = master["hadb.document"]()
     if not settings.get("nodes"):
-        return __salt__["hadb.discover"](first, second, to)
+        return __salt__["hadb.discover"](first, second, "" if test else to)
     if faults := master["hadb.faults"]():
         raise HadbError("\n".join(faults))
-    if not yes:
+    if test or not yes:
         return _foreseen(master, settings)
     say("Nobody would take over from now on, for some minutes; the database runs on ...")
     with hadb_watch.shown(__opts__, documents.minion_ids(settings).values()):

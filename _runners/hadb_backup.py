@@ -71,11 +71,11 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
 @_told
 def restore(
     name: str = "",
-    database: str = "",
+    database: str = "*",
     replace: bool = False,
     test: bool = False,
     cluster: str | None = None,
-    until: str = "",
+    until: str | None = None,
 ) -> dict[str, Any]:
     """
     Give the cluster's database, or one of its databases, back as a backup has it.
@@ -108,7 +108,7 @@ def restore(
     directory, node = _directory(pair), pair.with_volume
     if not node:
         raise HadbError("no node has the volume: `salt-run hadb.status` says why")
-    moment = _moment(until)
+    moment, database = _moment(until), "" if database == "*" else str(database)
     if moment and database:
         raise Refused("a moment is only for the whole database", "leave out `until` or `database`")
     known = pair.do("dbbackup.available", directory, through=node)
@@ -137,7 +137,7 @@ def restore(
     }
 
 
-def _moment(until: str) -> datetime.datetime | None:
+def _moment(until: str | None) -> datetime.datetime | None:
     """Return the moment that an operator has written; without a zone it is this machine's."""
     if not until:
         return None

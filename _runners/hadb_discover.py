@@ -19,7 +19,7 @@ def __virtual__() -> str:
 
 
 @hadb_salt.told(lambda: __context__)
-def discover(first: str, second: str, to: str = "") -> Any:
+def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     """
     Write the pillar of a site from what its two nodes have: addresses, cables, shared LUNs, BMCs.
 
@@ -27,6 +27,8 @@ def discover(first: str, second: str, to: str = "") -> Any:
         The nodes' minion ids.
     to
         A file for the pillar, ``/srv/pillar/hadb.sls``, which must not be there yet; default: print it.
+    test
+        Print the pillar, also with ``to``.
 
     Where a database lives in a cluster that somebody built by hand, the pillar is that one's; ``hadb.adopt`` takes it over.
     What only a human knows is marked with TODO. For ten seconds the nodes call down their cables to find out which end at each
@@ -54,7 +56,7 @@ def discover(first: str, second: str, to: str = "") -> Any:
     vip = next((address for address, owner in silent.get(first, {}).items() if owner is None), "")
     found = living.pillar(seen, told)
     text = living.commented(_yaml(found)) if found else discovery.pillar(seen, vip)
-    if not to:
+    if test or not to:
         return text
     files.replace(to, text, mode=0o600)
     return {"pillar": to, "to do": text.count("# TODO")}

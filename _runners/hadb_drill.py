@@ -20,7 +20,7 @@ def __virtual__() -> str:
 
 
 @hadb_salt.told(lambda: __context__)
-def drill(yes: bool = False, cluster: str | None = None) -> dict[str, Any]:
+def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
     Switch each node off by its BMC, as a real failure would, and tell what clients noticed.
 
@@ -28,6 +28,8 @@ def drill(yes: bool = False, cluster: str | None = None) -> dict[str, Any]:
         Do it. Without it only what would happen is told.
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+    test
+        Dry run, also with ``yes``.
 
     First the node without the database, which costs clients nothing; then, when that one is back and could take over, the other one.
     The database stays where it went. Refuses before anything happens when the other node could not take over now. Interrupted, it
@@ -44,7 +46,7 @@ def drill(yes: bool = False, cluster: str | None = None) -> dict[str, Any]:
         raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
     first, second = pair.passive, pair.active
     pair.refuse_unable(first)
-    if not yes:
+    if test or not yes:
         plan = f"{first} would lose its power, then {second}, from which the database would go to {first}"
         return {"result": f"{plan}: in a maintenance window, `salt-run hadb.drill yes=True`"}
     outages = {node: _lost(pair, node) for node in (first, second)}

@@ -107,7 +107,7 @@ def maintain(
 
 
 @_told
-def pending(cluster: str | None = None, apply: bool = False) -> dict[str, Any]:
+def pending(cluster: str | None = None, apply: bool = False, test: bool = False) -> dict[str, Any]:
     """
     Return the server settings that wait to come into force, and bring them into force.
 
@@ -116,6 +116,8 @@ def pending(cluster: str | None = None, apply: bool = False) -> dict[str, Any]:
     apply
         Give the running server what it takes while it runs, which costs nothing. What it reads at its start only comes into
         force by moving the database to the other node: one planned outage.
+    test
+        Dry run, also with ``apply``.
 
     Without ``apply`` nothing is changed: ``{"waiting": {name: {"file": "500", "in_force": "4096"}}}``.
 
@@ -129,7 +131,7 @@ def pending(cluster: str | None = None, apply: bool = False) -> dict[str, Any]:
     pair = Pair(__opts__, cluster)
     if not pair.active:
         raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
-    if not apply:
+    if test or not apply:
         return {"waiting": _settings(pair, "dbinstance.pending")}
     settled = _settings(pair, "dbinstance.settle")
     if not settled["left"]:

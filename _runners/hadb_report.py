@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+import hadb_clusters
 import hadb_salt
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import remote
@@ -26,6 +27,7 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
 
     name
         Of the archive, without its ending: ``case-123``, or a path. Default: ``hadb-`` and the time.
+        A cluster's name also selects that cluster.
     hours
         How much of the journals.
     cluster
@@ -40,6 +42,8 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
 
         salt-run hadb.report case-123 hours=2
     """
+    if name and not cluster and name in hadb_clusters.known(__opts__).values():
+        cluster = name
     name = name or time.strftime("hadb-%Y%m%d-%H%M%S")
     path = Path(f"{name}.tar.gz").absolute()
     if path.exists():

@@ -17,7 +17,9 @@ def __virtual__() -> str:
 
 
 @hadb_salt.told(lambda: __context__)
-def rotate(cluster: str | None = None, apply: bool = False, key: bool = False) -> dict[str, Any]:
+def rotate(
+    cluster: str | None = None, apply: bool = False, key: bool = False, test: bool = False
+) -> dict[str, Any]:
     """
     Return which passwords the pillar replaces, with the next step of each; BMCs can be given theirs, and Corosync a new key.
 
@@ -28,6 +30,8 @@ def rotate(cluster: str | None = None, apply: bool = False, key: bool = False) -
         works meanwhile.
     key
         Only replace Corosync's key, on both nodes. Nothing stops, and no link is lost.
+    test
+        Dry run, also with ``apply`` or ``key``.
 
     An account of the database lets both passwords in as long as the pillar has its ``old_password``.
 
@@ -41,9 +45,9 @@ def rotate(cluster: str | None = None, apply: bool = False, key: bool = False) -
     """
     pair = Pair(__opts__, cluster)
     if key:
-        return _rekey(pair)
+        return _rekey(pair, test)
     bmcs = {
-        node: _bmc(pair, node, known["bmc"]["address"], apply)
+        node: _bmc(pair, node, known["bmc"]["address"], apply and not test)
         for node, known in pair.settings["nodes"].items()
         if "new_password" in known.get("bmc", {})
     }
@@ -57,7 +61,7 @@ def rotate(cluster: str | None = None, apply: bool = False, key: bool = False) -
     return {"bmcs": bmcs, "accounts": accounts}
 
 
-def _rekey(pair: Pair) -> dict[str, Any]:
+def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
     """Give both nodes a new key for Corosync, and let all of them change to it at once. After an interruption it is simply done again."""
     nodes = sorted(pair.settings["nodes"])
     if "authkey" in pair.settings["corosync"]:
@@ -75,6 +79,8 @@ def _rekey(pair: Pair) -> dict[str, Any]:
             "Corosync has other changes to make, or is not the same version on both nodes",
             "`salt 'db*' corosync.pending` lists them; run hadb.orch first",
         )
+    if test:
+        return {"result": f"{' and '.join(nodes)} would get a new Corosync key"}
     recipients = {node: pair.do("corosync.minion_public_key", through=node) for node in nodes}
     sealed = pair.do("corosync.authkey_new", recipients, through=nodes[0])
     say(f"{' and '.join(nodes)} get a new key ...")

@@ -12,6 +12,7 @@ import salt.loader
 import salt.minion
 import salt.pillar
 
+from hadb_core import arguments
 from hadb_core.errors import HadbError, Refused
 
 Verb = Callable[..., dict[str, Any]]
@@ -35,17 +36,19 @@ def failed(context: MutableMapping[str, Any], result: dict[str, Any], code: int 
 
 
 def told(context: Callable[[], MutableMapping[str, Any]]) -> Callable[[Verb], Verb]:
-    """Return what makes a verb answer with hadb's own errors, which name their remedy, instead of a traceback.
+    """Return what makes a runner check its arguments, and answer with hadb's own errors, not a traceback.
 
     context
         Returns the runner's ``__context__``, which Salt sets after the file was read.
     """
 
     def decorate(verb: Verb) -> Verb:
+        checked = arguments.checked(verb)
+
         @functools.wraps(verb)
         def answer(*args: Any, **kwargs: Any) -> dict[str, Any]:
             try:
-                return verb(*args, **kwargs)
+                return checked(*args, **kwargs)
             except HadbError as error:
                 return failed(context(), {"error": str(error)})
             except KeyError as error:

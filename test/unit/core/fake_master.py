@@ -65,7 +65,7 @@ class FakeMaster:
 def healthy(monkeypatch: pytest.MonkeyPatch, **answers: Any) -> FakeMaster:
     """Return what runners see as the master of a pair on which all is well, the database on db1."""
     nodes = FakeMaster(hadb_facts=both({"cluster": cluster(), "takeover": READY}), **answers)
-    monkeypatch.setattr(hadb_salt, "functions", lambda opts, cluster: nodes.salt)
+    monkeypatch.setattr(hadb_salt, "functions", lambda opts, cluster=None: nodes.salt)
     return nodes
 
 

@@ -19,6 +19,11 @@ from support import load
 SITE = pillar("pillar.example")["hadb"]
 
 
+@pytest.fixture(autouse=True)
+def clusters(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hadb_clusters.known", lambda _: {frozenset(("db3", "db4")): "north"})
+
+
 @pytest.fixture
 def node(tmp_path: Path) -> Any:
     def run_all(argv: list[str], **_how: Any) -> dict[str, Any]:

@@ -266,3 +266,12 @@ def test_fencing_answers_with_the_newest_entry_of_the_history(module, commands, 
     )
     (event,) = module.fence("db2", "db2")
     assert (event["action"], event["target"], event["status"]) == ("reboot", "db2", "success")
+
+
+@pytest.mark.parametrize(
+    "call",
+    [("standby", "db2"), ("online", "db2"), ("maintenance", True), ("cleanup",), ("fence", "db2", "db2")],
+)
+def test_a_dry_run_only_reads(module, commands, real, call):
+    commands.expect_status(real)
+    assert list(getattr(module, call[0])(*call[1:], test=True)) == ["would"]
