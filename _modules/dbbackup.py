@@ -1,50 +1,71 @@
-"""Backups of the running database: made, proven by a start, listed, and the old ones removed.
+"""Backups of the running database and its binlog archive: made, verified, listed, and expired.
 
-A backup is a directory that a server can start from. It gets its name when it is whole, so what has a name can be restored.
+A backup is a directory that a server can start from. It gets its name when it is verified, and is never
+written to afterwards.
 """
 
 from __future__ import annotations
 
 import datetime
-import json
-import pathlib
-import shutil
-import socket as network
-import time
+from pathlib import Path
 from typing import Any
 
-from hadb_core import files
-from hadb_core.database import db_backup, db_binlog, db_client, db_copy, db_facts, db_serving
-from hadb_core.errors import HadbError, Refused
+from hadb_core import arguments, files, notices
+from hadb_core.backup import (
+    archive,
+    attempts,
+    binlog,
+    continuity,
+    health,
+    instance,
+    making,
+    manifest,
+    recovery,
+    settings,
+    share,
+    staging,
+    timelines,
+    trial,
+)
+from hadb_core.backup.progress import teller
+from hadb_core.errors import NotReady
 from hadb_core.orch import turn
-from hadb_core.process import run
 
 __virtualname__ = "dbbackup"
 
 CONFIG = "/etc/hadb/my.cnf"
 SOCKET = "/run/mysqld/mysqld.sock"
-# How the last run ended, on this node's own disk: a share that hangs must not hang who asks.
-LAST = "/var/lib/hadb/backup.json"
-# Where Debian's node-exporter looks for metrics of others.
-METRICS = "/var/lib/prometheus/node-exporter"
+DATADIR = "/dbmnt/mysql"
 
 
 def __virtual__() -> str:
     return __virtualname__
 
 
-def make(directory: str, keep: int = 7, config: str = CONFIG, socket: str = SOCKET) -> dict[str, Any]:
-    """Back up the database that runs on this node, start a server from the copy, and remove the oldest beyond ``keep``.
+@arguments.checked
+def make(
+    directory: str,
+    keep: int = 7,
+    config: str = CONFIG,
+    socket: str = SOCKET,
+    test: bool = False,
+    progress: bool = False,
+) -> dict[str, Any]:
+    """Back up the database that runs on this node, verify the copy, and apply retention.
 
     directory
         Where backups are kept: a share of the site that both nodes have, or a disk of each node's own.
     keep
-        How many of this database stay.
+        How many of this database stay at least; ``hadb:backup:keep_days`` may keep more.
     config, socket
         The server's option file and its local socket.
+    test
+        Dry run: only say what would be done.
+    progress
+        Tell the master how far it is.
 
-    Returns ``{"name": "2026-12-20T023000Z", "bytes": ..., "seconds": ..., "removed": [...]}``, or ``{"skipped": why}`` where the
-    database does not run on this node. Clients work on meanwhile.
+    Returns ``{"name": "2026-12-20T023000Z", "bytes": ..., "seconds": ..., "removed": [...]}``, or
+    ``{"skipped": why}`` where the database does not run on this node. Clients work on meanwhile.
 
     CLI Example:
 
@@ -54,19 +75,21 @@ def make(directory: str, keep: int = 7, config: str = CONFIG, socket: str = SOCK
     """
     if not __salt__["dbinstance.ping"](socket):
         return {"skipped": "the database does not run on this node"}
-    turn.take(pathlib.Path(db_backup.LOCK), within=0)
-    began = datetime.datetime.now(datetime.timezone.utc)
-    try:
-        made = _make(pathlib.Path(directory), int(keep), config, socket, began)
-    except (HadbError, OSError) as error:
-        _remember(began, str(error))
-        raise
-    _remember(began, "")
-    return made
+    run_all, site = __salt__["cmd.run_all"], settings.read()._replace(directory=directory, socket=socket)
+    volume = instance.running(run_all, socket)
+    if test:
+        return {"would": f"back up at most {making.size_of(volume) >> 20} MiB to {directory}"}
+    turn.take(Path(settings.LOCK), within=0)
+    with attempts.recorded(volume.datadir):
+        trial.discard()
+        server = __salt__["dbinstance.health"](socket)["version"]
+        made = making.make(run_all, site, volume, config, server, teller(__salt__, progress))
+        removed = making.expire(site, volume.filesystem, max(1, keep))
+    return {"name": made["name"], "bytes": made["bytes"], "seconds": made["seconds"], "removed": removed}
 
 
 def available(directory: str) -> dict[str, Any]:
-    """Return the whole backups in a directory: ``{name: {"node", "bytes", "seconds", "server", "filesystem"}}``.
+    """Return the readable backups in a directory: ``{name: {"cluster", "node", "bytes", "server", ...}}``.
 
     directory
         As for :func:`make`.
@@ -77,16 +100,30 @@ def available(directory: str) -> dict[str, Any]:
 
         salt 'db*' dbbackup.available /backup
     """
-    place = pathlib.Path(directory)
-    found = {}
-    for about in sorted(place.glob(f"*/{db_backup.ABOUT}")):
-        if db_backup.is_name(about.parent.name):
-            found[about.parent.name] = json.loads(about.read_text(encoding="utf-8"))
-    return found
+    return {name: dict(one.about) for name, one in share.catalog(directory).backups.items()}
+
+
+def catalog(directory: str, datadir: str = DATADIR) -> dict[str, Any]:
+    """Return what this node could restore.
+
+    directory, datadir
+        Where backups are kept, and the server's data directory.
+
+    ``backups``: a line for each; ``skipped``: why others cannot be read; ``windows``: by volume, the times that
+    a point-in-time recovery can reach, as ``[start, end, why not later]`` in seconds since 1970; ``origin``:
+    the volume that a restore on this node means, ``""`` where a backup has to be named.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.catalog /backup
+    """
+    return recovery.of(__salt__["cmd.run_all"], directory, datadir, note=False).summary()
 
 
 def last() -> dict[str, Any]:
-    """Return how this node's last backup ended: ``{"at": ISO time, "error": text}``, nothing when it never made one.
+    """Return how this node's last backup ended: ``{"at": ISO time, "error": text}``, nothing if it made none.
 
     CLI Example:
 
@@ -94,15 +131,14 @@ def last() -> dict[str, Any]:
 
         salt 'db*' dbbackup.last
     """
-    told = files.read(LAST)
-    return json.loads(told) if told else {}
+    return attempts.last()
 
 
 def prove(path: str, config: str = CONFIG) -> bool:
-    """Start a server from a backup, without contact to anybody, and end it. Raises with its error when it does not start.
+    """Verify a backup's checksums and start a server from a copy of it. Raises with what is wrong.
 
     path
-        The backup's directory. The server works in it, and leaves it as good as it was.
+        The backup's directory. The copy lies beside it for that time.
     config
         The option file.
 
@@ -112,73 +148,81 @@ def prove(path: str, config: str = CONFIG) -> bool:
 
         salt db1 dbbackup.prove /backup/2026-12-20T023000Z
     """
-    with db_serving.serving(__salt__["cmd.run_all"], pathlib.Path(path), config):
-        return True
-
-
-def _make(
-    place: pathlib.Path, keep: int, config: str, socket: str, began: datetime.datetime
-) -> dict[str, Any]:
-    run_all = __salt__["cmd.run_all"]
-    db_backup.refuse_unmounted(str(place))
-    place.mkdir(mode=0o700, parents=True, exist_ok=True)
-    node = network.gethostname()
-    draft = place / f"{db_backup.PARTIAL}{node}"
-    # Of a run that was cut off.
-    shutil.rmtree(draft, ignore_errors=True)
-    datadir = db_client.datadir(run_all, socket)
-    sizes = list(files.sizes(datadir))
-    _refuse_full(place, sum(sizes))
-    server = __salt__["dbinstance.health"](socket)["version"]
-    clock = time.monotonic()
+    run_all, backup = __salt__["cmd.run_all"], Path(path)
+    turn.take(Path(settings.LOCK), within=0)
+    trial.discard()
     try:
-        db_copy.make(run_all, db_facts.flavour(server), config, socket, draft, db_backup.pace(sizes))
-        copied = datetime.datetime.now(datetime.timezone.utc)
-        end = db_copy.complete(run_all, db_facts.flavour(server), config, draft)
-        filesystem = db_binlog.filesystem(run_all, datadir)
-        about = {
-            "node": node,
-            "bytes": sum(files.sizes(draft)),
-            "seconds": round(time.monotonic() - clock),
-            "server": server,
-            "filesystem": filesystem,
-            "copied": copied.isoformat(),
-            "log": {"place": db_binlog.place(filesystem, pathlib.Path(datadir)), **end} if end else {},
-        }
-        files.replace(draft / db_backup.ABOUT, json.dumps(about) + "\n", mode=0o600)
-        run(run_all, ["sync", "--file-system", str(draft)], timeout=None)
-        name = db_backup.name_at(began)
-        draft.rename(place / name)
-    finally:
-        shutil.rmtree(draft, ignore_errors=True)
-    known = available(str(place))
-    old = db_backup.surplus(known, keep, filesystem)
-    for one in old:
-        shutil.rmtree(place / one)
-    _remove_logs(place, filesystem, [about for name, about in known.items() if name not in old])
-    return {"name": name, "bytes": about["bytes"], "seconds": about["seconds"], "removed": old}
+        draft = making.draft_in(backup.parent, manifest.read(backup).filesystem)
+    except (OSError, ValueError) as error:
+        raise manifest.Damaged(f"{path} is no backup: {error}") from None
+    with files.scratch(draft) as copy:
+        share.refuse_full(copy, sum(files.sizes(backup)), "free space there")
+        with staging.opened(run_all, backup, copy, config, teller(__salt__, False)):
+            return True
 
 
-def _remove_logs(place: pathlib.Path, filesystem: str, kept: list[dict[str, Any]]) -> None:
-    """Remove the saved binary logs that no backup of this database needs."""
-    logs = {
-        folder.name: [log.name for log in folder.iterdir()]
-        for folder in place.glob(f"{db_binlog.places_of(filesystem)}*")
-    }
-    for one in db_binlog.outdated(logs, kept):
-        (place / one).unlink()
+def logged(directory: str, log: dict[str, Any], datadir: str = DATADIR) -> str:
+    """Return up to when this node has the binlogs that go on from a backup, as ISO time; else nothing.
+
+    directory, datadir
+        As for :func:`catalog`.
+    log
+        What ``dbbackup.available`` says of the backup's ``log``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' dbbackup.logged /backup '{place: log-0b1e-first, file: binlog.000004}'
+    """
+    able = recovery.of(__salt__["cmd.run_all"], directory, datadir, note=False)
+    leg = timelines.Leg(log["place"], binlog.Position(binlog.number(log["file"]), 0), None)
+    end = continuity.Logs(able.catalog, able.instance, quick=True).follow(leg).through
+    return datetime.datetime.fromtimestamp(end, datetime.timezone.utc).isoformat() if end else ""
 
 
-def _remember(began: datetime.datetime, error: str) -> None:
-    files.replace(LAST, json.dumps({"at": began.isoformat(), "error": error}) + "\n")
-    if not error and pathlib.Path(METRICS).is_dir():
-        files.replace(f"{METRICS}/hadb-backup.prom", db_backup.metric(began.timestamp()))
+def unsaved(socket: str = SOCKET) -> list[str]:
+    """Return why the binlog of this node's database is not archived, and what to do; nothing where it is.
+
+    socket
+        The server's local socket.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' dbbackup.unsaved
+    """
+    if not __salt__["dbinstance.ping"](socket):
+        return []
+    if not instance.running(__salt__["cmd.run_all"], socket).basename:
+        return list(health.UNLOGGED[1:])
+    said = notices.asked(__salt__["cmd.run_all"], health.ATTRIBUTE)
+    code, *told = notices.read(said) if said else health.SILENT
+    return told if code.startswith("archive-") else []
 
 
-def _refuse_full(place: pathlib.Path, needed: int) -> None:
-    free = files.room(place)
-    if free < needed + db_backup.ROOM_LEFT:
-        raise Refused(
-            f"{place} has {free >> 20} MiB of room, and the database may need {needed >> 20} MiB",
-            "make room there, or keep fewer: hadb:backup:keep",
-        )
+def follow(directory: str, socket: str = SOCKET) -> dict[str, str]:
+    """Tell the ``hadb-log.service`` of release 0.1.0 what to fetch, until ``state.apply hadb`` replaces it.
+
+    directory, socket
+        As for :func:`make`.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.follow /backup
+    """
+    run_all, known = __salt__["cmd.run_all"], share.catalog(directory)
+    volume = instance.running(run_all, socket)
+    here = instance.look(volume, known)
+    if not here or not volume.basename:
+        raise NotReady(*health.UNLOGGED[1:])
+    archive.Archiver(run_all, known.directory, socket).catch_up(here)
+    newest = known.directory / here.timeline.name / here.logs[-1].name
+    # That unit fetches it from its beginning; until it has, this is the copy.
+    newest.replace(f"{newest}~")
+    fetched = {"place": str(newest.parent), "first": newest.name}
+    files.replace("/run/hadb-log.conf", "".join(f"{name}={value}\n" for name, value in fetched.items()))
+    return fetched

@@ -1,36 +1,43 @@
-"""Backups given back: the whole database, or one of its databases. What was there before is kept.
+"""Restores: of the whole database, to any moment, or of one of its databases. What was there before is kept.
 
 A part of the module ``dbbackup``: Salt's loader joins files of one virtual name.
 """
 
 from __future__ import annotations
 
-import datetime
-import json
-import pathlib
-import pwd
+import contextlib
+from pathlib import Path
 from typing import Any
 
 from hadb_core import arguments, files
-from hadb_core.database import db_backup, db_binlog, db_client, db_datadir, db_facts, db_server, db_serving
-from hadb_core.errors import HadbError, Refused
+from hadb_core.backup import (
+    exchange,
+    instance,
+    making,
+    manifest,
+    recovery,
+    settings,
+    share,
+    single,
+    staging,
+    timelines,
+    trial,
+    whole,
+)
+from hadb_core.backup.progress import teller
+from hadb_core.database import db_datadir
+from hadb_core.errors import Refused
 from hadb_core.orch import turn
-from hadb_core.process import Result, piped, run
-from hadb_core.resources import SERVER
 
 __virtualname__ = "dbbackup"
 
 CONFIG = "/etc/hadb/my.cnf"
 SOCKET = "/run/mysqld/mysqld.sock"
-_START = 600  # s until a server answers that has a backup for its data
+DATADIR = "/dbmnt/mysql"
 
 
 def __virtual__() -> str:
     return __virtualname__
-
-
-def _run(argv: list[str], **how: Any) -> Result:
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 @arguments.checked
@@ -38,26 +45,33 @@ def restore(
     directory: str,
     name: str = "",
     replace: bool = False,
-    datadir: str = "/dbmnt/mysql",
+    datadir: str = DATADIR,
     mount_point: str = "/dbmnt",
     user: str = "mysql",
     config: str = CONFIG,
     socket: str = SOCKET,
     until: str = "",
+    test: bool = False,
+    progress: bool = False,
 ) -> dict[str, Any]:
-    """Give the cluster's database all that a backup holds, accounts included. Call it on the node that has the volume.
+    """Restore all that a backup holds, accounts included. Call it on the node that has the volume.
 
     directory, name
-        Where backups are kept, and which one; default: the newest.
+        Where backups are kept, and which one; default: the newest of this database's history.
     replace
         Also where the database holds tables already, or does not run, so that nobody knows.
     datadir, mount_point, user, config, socket
         Of the server.
     until
-        Also give back what was written after the backup, up to this moment: ISO time with a zone, ``2026-12-20T14:05:00+00:00``.
+        Replay binlogs up to this moment, ``2026-12-20T14:05:00+00:00``, or with ``now`` all of them.
+    test
+        Dry run: verify backup and binlogs, and change nothing.
+    progress
+        Tell the master how far it is.
 
-    The copy is made and tried while the database runs; clients are without it only while the two are exchanged. The old data stays
-    beside the new. Returns ``{"name": ..., "old": "/dbmnt/mysql.before-..."}``.
+    The copy is made and tried while the database runs; the downtime is one stop and one start. Returns
+    ``name`` and ``origin`` of the backup, ``through`` (the moment that the data is of, in seconds since 1970),
+    ``latest`` (no commit is left out), ``warnings``, ``downtime`` and ``old``, where the old data is.
 
     CLI Example:
 
@@ -65,28 +79,61 @@ def restore(
 
         salt db1 dbbackup.restore /backup
     """
-    moment = datetime.datetime.fromisoformat(until) if until else None
-    backup = _chosen(directory, name, moment)
-    if not __salt__["dbinstance.place"](datadir, mount_point)["mounted"]:
-        raise Refused(
-            f"{mount_point} is not mounted on this node", "call this on the node that has the volume"
-        )
-    _refuse_living(_tables(socket), replace)
-    turn.take(pathlib.Path(db_backup.LOCK), within=0)
-    draft = _copied(backup, datadir, user, config, moment)
-    old = f"{datadir.rstrip('/')}.before-{db_backup.name_at(datetime.datetime.now(datetime.timezone.utc))}"
-    try:
-        _done(__salt__["pacemaker.stop"](SERVER), "the database does not stop")
-        if pathlib.Path(datadir).exists():
-            pathlib.Path(datadir).rename(old)
-        draft.rename(datadir)
-        _run(["sync", "--file-system", datadir], timeout=None)
-        # Where the old data was damaged, every node has failed to start the server, and would not try again.
-        __salt__["pacemaker.cleanup"](SERVER)
-    finally:
-        started = __salt__["pacemaker.start"](SERVER, timeout=_START)
-    _done(started, f"the database does not start; its old data is in {old}")
-    return {"name": backup.name, "old": old}
+    run_all, tell, moment = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.moment(until)
+    server = _server(datadir, mount_point, socket)
+    warnings = _consent(_tables(socket), replace, test)
+    able = _recovery(directory, datadir, test)
+    job = whole.Restore(run_all, able, server, tell)
+    with contextlib.ExitStack() as staged:
+
+        def accept(route: recovery.Route) -> None:
+            staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
+            job.refuse_full(route, config)
+            if test:
+                manifest.verify(able.catalog.directory / route.backup.name)
+            else:
+                staged.enter_context(job.staged(route, config))
+
+        route = able.choose(str(name), moment, accept)
+        done = {} if test else job.finish(route, moment, user)
+    return {**_about(able, route, [*warnings, *job.warnings]), **done}
+
+
+@arguments.checked
+def undo(
+    directory: str,
+    datadir: str = DATADIR,
+    mount_point: str = "/dbmnt",
+    socket: str = SOCKET,
+    test: bool = False,
+) -> dict[str, Any]:
+    """Bring back the data that the last whole restore has put aside. Called again, it undoes that.
+
+    directory, datadir, mount_point, socket, test
+        As for :func:`restore`.
+
+    Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime`` and ``warnings``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.undo /backup
+    """
+    server = _server(datadir, mount_point, socket)
+    run_all = __salt__["cmd.run_all"]
+    turn.take(Path(settings.LOCK), within=0)
+    # The way back does not depend on the share.
+    able = recovery.Recovery(
+        share.Catalog(Path(directory)), settings.read(), instance.stopped(run_all, datadir), None
+    )
+    job = whole.Restore(run_all, able, server, teller(__salt__, False))
+    before = job.put_aside()
+    return {
+        "name": str(before.volume.datadir),
+        **({} if test else job.undo(before)),
+        "warnings": job.warnings,
+    }
 
 
 @arguments.checked
@@ -97,19 +144,19 @@ def restore_database(
     replace: bool = False,
     config: str = CONFIG,
     socket: str = SOCKET,
+    test: bool = False,
+    progress: bool = False,
 ) -> dict[str, Any]:
-    """Give one database back as a backup has it, on the node where the server runs; all others stay as they are.
+    """Restore one database, on the node where the server runs; all others stay as they are.
 
-    directory, name
-        Where backups are kept, and which one; default: the newest.
+    directory, name, config, socket, test, progress
+        As for :func:`restore`.
     database
         Its name.
     replace
-        Also where it has tables. They are written to a file beside the backups first.
-    config, socket
-        Of the server.
+        Also where it has tables. They are dumped to a file beside the backups first.
 
-    Returns ``{"name": ..., "old": file with what was there, or ""}``.
+    Returns what :func:`restore` does; ``old`` is that file, or ``""``.
 
     CLI Example:
 
@@ -117,106 +164,83 @@ def restore_database(
 
         salt db1 dbbackup.restore_database /backup glance
     """
-    backup = _chosen(directory, name)
+    run_all, tell, database = __salt__["cmd.run_all"], teller(__salt__, progress), str(database)
     here = _tables(socket)
     if here is None:
         raise Refused("the database does not run on this node", "`salt-run hadb.status` says where it does")
-    _refuse_living({database: here[database]} if database in here else {}, replace)
-    turn.take(pathlib.Path(db_backup.LOCK), within=0)
-    dump = db_client.which(("mariadb-dump", "mysqldump"))
-    moment = db_backup.name_at(datetime.datetime.now(datetime.timezone.utc))
-    old = backup.parent / f"{database}-before-{moment}.sql" if database in here else None
-    with files.scratch(backup.parent / f"{db_backup.PARTIAL}restore") as scratch:
-        wanted = scratch / "database.sql"
-        with db_serving.serving(__salt__["cmd.run_all"], backup, config) as copy:
-            if database not in (there := _tables(copy) or {}):
-                others = f"name one that it has: {', '.join(sorted(there))}"
-                nothing = "name another backup, `salt-run hadb.backup test=True` lists them: no database in this one has tables"
-                raise Refused(
-                    f"{backup.name} holds no tables of a database {database}", others if there else nothing
-                )
-            _run(db_backup.dumped(dump, copy, database, str(wanted)), timeout=None)
-        if old:
-            _run(db_backup.dumped(dump, socket, database, str(old)), timeout=None)
-            old.chmod(0o600)
-        piped(["cat", str(wanted)], _client(socket))
-    return {"name": backup.name, "old": str(old or "")}
+    warnings = _consent({database: here[database]} if database in here else {}, replace, test)
+    server = __salt__["dbinstance.health"](socket)
+    able = _recovery(directory, server["datadir"], test)
+    place = able.catalog.directory
+    draft = making.draft_in(place, able.volume.filesystem)
+
+    def accept(route: recovery.Route) -> None:
+        backup = route.backup
+        staging.refuse_unfit(backup, server["version"])
+        single.refuse_absent(backup.name, database, backup.about.get("databases", [database]))
+        # The working copy goes where there is more room for it.
+        copy = max(draft / "copy", Path(db_datadir.partial_of(server["datadir"])), key=files.room)
+        share.refuse_full(copy.parent, backup.about["bytes"], "free space there for a working copy")
+        if test:
+            manifest.verify(place / backup.name)
+            return
+        with files.scratch(copy), staging.opened(run_all, place / backup.name, copy, config, tell):
+            tell(f"Dumping {database} from backup {backup.name} ({backup.origin}) and trying the dump")
+            warnings.extend(single.extract(run_all, backup.name, database, draft / "database.sql"))
+
+    if test:
+        return _about(able, able.choose(str(name), None, accept), warnings)
+    with files.scratch(draft):
+        route = able.choose(str(name), None, accept)
+        old, unread = single.put_aside(run_all, socket, database, place) if database in here else (None, [])
+        tell(f"Loading {database}" + (f"; {single.way_back(old)}" if old else ""))
+        single.replace(run_all, socket, database, draft / "database.sql", old)
+    return {**_about(able, route, warnings + unread), "old": str(old or "")}
 
 
-def _chosen(directory: str, name: str, until: datetime.datetime | None = None) -> pathlib.Path:
-    found = __salt__["dbbackup.available"](directory)
-    return pathlib.Path(directory, db_backup.chosen(found, directory, name, until))
+def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
+    if not __salt__["dbinstance.place"](datadir, mount_point)["mounted"]:
+        raise Refused(
+            f"{mount_point} is not mounted on this node", "call this on the node that has the volume"
+        )
+    server = exchange.Server(__salt__, socket)
+    server.refuse_held()
+    return server
 
 
-def _tables(socket: str) -> dict[str, int] | None:
-    """Return how many tables each of the site's databases has, ``None`` where no server answers."""
-    if not __salt__["dbinstance.ping"](socket):
-        return None
-    rows = db_client.query(__salt__["cmd.run_all"], db_backup.TABLES, socket)
-    return {row["name"]: row["tables"] for row in rows}
+def _recovery(directory: str, datadir: str, test: bool) -> recovery.Recovery:
+    if not test:
+        turn.take(Path(settings.LOCK), within=0)
+        trial.discard()
+    return recovery.of(__salt__["cmd.run_all"], directory, datadir, note=not test)
 
 
-def _refuse_living(tables: dict[str, int] | None, replace: bool) -> None:
-    """Never over living data without leave."""
+def _about(able: recovery.Recovery, route: recovery.Route, warnings: list[str]) -> dict[str, Any]:
+    return {
+        "name": route.backup.name,
+        "origin": route.backup.origin,
+        "through": route.through,
+        "latest": able.is_live(route),
+        "warnings": [*(f"{name} is skipped: {why}" for name, why in able.skipped.items()), *warnings],
+    }
+
+
+def _tables(socket: str) -> dict[str, list[str]] | None:
+    """Return the tables of the site's databases, ``None`` where no server answers."""
+    return trial.tables(__salt__["cmd.run_all"], socket) if __salt__["dbinstance.ping"](socket) else None
+
+
+def _consent(tables: dict[str, list[str]] | None, replace: bool, test: bool) -> list[str]:
+    """Refuse to replace live data without consent; a dry run only warns."""
     if replace or tables == {}:
-        return
-    if tables is None:
-        raise Refused(
-            "the database does not run, so nobody knows what it holds",
-            "replace=True keeps it beside the new one",
-        )
-    listed = ", ".join(f"{name} with {count} tables" for name, count in sorted(tables.items()))
-    raise Refused(
-        f"the database holds {listed}", "replace=True puts the backup in their place, and keeps them too"
+        return []
+    listed = ", ".join(f"{name} with {len(some)} tables" for name, some in sorted((tables or {}).items()))
+    found = (
+        f"the database holds {listed}"
+        if tables
+        else "the database does not run, so nobody knows what it holds"
     )
-
-
-def _copied(
-    backup: pathlib.Path, datadir: str, user: str, config: str, until: datetime.datetime | None
-) -> pathlib.Path:
-    """Copy a backup to the volume, beside the data, start a server from the copy, and add what followed."""
-    draft, account = pathlib.Path(db_datadir.partial_of(datadir)), pwd.getpwnam(user)
-    if draft.exists():
-        __salt__["dbinstance.discard_partial"](datadir)
-    about = json.loads((backup / db_backup.ABOUT).read_text(encoding="utf-8"))
-    free = files.room(draft.parent)
-    if free < about["bytes"] + db_backup.ROOM_LEFT:
-        raise Refused(
-            f"the volume has {free >> 20} MiB of room, and the backup needs {about['bytes'] >> 20} MiB beside the present data",
-            "`salt-run state.orchestrate hadb.orch.grow`, or restore one database after the other",
-        )
-    draft.mkdir(mode=0o700)
-    (draft / db_datadir.PARTIAL).touch()
-    _run(["cp", "--archive", "--no-target-directory", str(backup), str(draft)], timeout=None)
-    with db_serving.serving(__salt__["cmd.run_all"], draft, config) as copy:
-        if until:
-            _add(copy, about["log"], backup.parent, pathlib.Path(datadir), until)
-    (draft / db_backup.ABOUT).unlink()
-    restored = db_backup.name_at(datetime.datetime.now(datetime.timezone.utc))
-    flavour = db_facts.flavour(about["server"])
-    made_by = {"made by": "hadb", "flavour": flavour, "backup": backup.name, "restored": restored}
-    (draft / db_datadir.MARKER).write_text(json.dumps(made_by) + "\n", encoding="utf-8")
-    _run(["chown", "--recursive", f"{account.pw_uid}:{account.pw_gid}", str(draft)], timeout=None)
-    (draft / db_datadir.PARTIAL).unlink()
-    _run(["sync", "--file-system", str(draft)], timeout=None)
-    return draft
-
-
-def _add(
-    socket: str, log: dict[str, Any], backups: pathlib.Path, datadir: pathlib.Path, until: datetime.datetime
-) -> None:
-    """Let a server do once more what the binary log has from a backup on to a moment."""
-    folders = db_binlog.sources(__salt__["cmd.run_all"], backups, log["place"], datadir)
-    program = db_client.which(db_binlog.PROGRAMS)
-    logs = db_binlog.chosen(folders, log["file"])
-    piped(db_binlog.statements(program, logs, log["position"], until), _client(socket), db_binlog.UTC)
-
-
-def _client(socket: str) -> list[str]:
-    """Return the command line that runs whatever a server has written: larger rows than a client may send as long as nothing is said."""
-    return [*db_server.local_client(db_client.program(), socket), "--max-allowed-packet=1G"]
-
-
-def _done(answer: dict[str, Any], failure: str) -> None:
-    if answer["lacking"]:
-        raise HadbError(f"{failure}: {'; '.join(answer['lacking'])}")
+    refusal = Refused(found, "replace=True puts the backup in its place, and keeps the old data")
+    if not test:
+        raise refusal
+    return [str(refusal)]

@@ -229,7 +229,7 @@ def release() -> None:
 def health(socket: str = SOCKET) -> dict[str, Any]:
     """Return ``{"ok": bool, "error": text, "version": ..., "upgrade_due": bool, "full": text, ...}`` of the local server.
 
-    ``upgrade_due``: the system tables are of an older MariaDB; run ``mariadb-upgrade`` on this node. ``full``: what
+    ``upgrade_due``: the system tables are of an older MariaDB; run ``dbinstance.upgrade`` on this node. ``full``: what
     the server's log says of a full disk in the last ten minutes, so that clients cannot write; ``""`` if nothing.
 
     socket
@@ -271,6 +271,7 @@ def durability(socket: str = SOCKET) -> dict[str, Any]:
 def pending(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb") -> dict[str, Any]:
     """Return what the option file says and the running server does not do yet: ``{name: {"file", "in_force"}}``.
 
+    A setting that was taken out of the file has ``(default)`` there.
     It takes effect when the server starts next, which is the operator's or the cluster's business.
     Where no server runs the answer is ``{"error": text}``.
 
@@ -287,7 +288,9 @@ def pending(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb"
         return {"error": "The database does not run on this node. `crm_mon -1` shows where it runs: ask there."}
     rows = _query(db_facts.VARIABLES[flavour], socket)
     in_force = {row["name"].lower(): row["value"] for row in rows}
-    return db_pending.pending(files.text(config), in_force)
+    given = [row["name"].lower() for row in rows if row.get("given")] + db_client.set_online(socket)
+    text = files.text(config)
+    return db_pending.removed(text, in_force, given) | db_pending.pending(text, in_force)
 
 
 def reachable(
@@ -402,7 +405,7 @@ def _using(path: str) -> list[int]:
 
 def _here(pid: int) -> bool:
     with contextlib.suppress(OSError):
-        return pathlib.Path(f"/proc/{pid}/root").samefile("/")
+        return pathlib.Path(f"/proc/{pid}/root/run").samefile("/run")
     return False
 
 

@@ -1,11 +1,16 @@
-"""Settings that a running server takes without a restart. A part of the module ``dbinstance``: Salt's loader joins files of one virtual name."""
+"""What a running server takes without a restart: settings, and the upgrade of its system tables.
+
+A part of the module ``dbinstance``: Salt's loader joins files of one virtual name.
+"""
 
 from __future__ import annotations
 
 from typing import Any
 
+from hadb_core import arguments
 from hadb_core.database import db_client, db_pending
-from hadb_core.errors import CommandFailed, Refused
+from hadb_core.errors import CommandFailed, NotProven, Refused
+from hadb_core.process import run
 
 __virtualname__ = "dbinstance"
 
@@ -17,14 +22,20 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def settle(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb") -> dict[str, Any]:
+@arguments.checked
+def settle(
+    config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb", test: bool = False
+) -> dict[str, Any]:
     """Bring into force what the option file says and the running server can take while it runs.
 
     config, socket, flavour
         As for ``pending``.
+    test
+        Dry run: only say what would be done.
 
     Returns ``{"done": {name: {"file", "in_force"}}, "left": {name: {"file", "in_force"}}}``: what is left waits for the
-    server's next start. Raises an error where no server runs.
+    server's next start. ``adjusted`` has those that the server has cut or rounded: no start changes that.
+    Raises an error where no server runs.
 
     CLI Example:
 
@@ -35,11 +46,48 @@ def settle(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb")
     waiting = __salt__["dbinstance.pending"](config, socket, flavour)
     if "error" in waiting:
         raise Refused(waiting["error"], "`salt-run hadb.pending` finds the node")
-    done = [name for name, value in waiting.items() if _taken(name, value["file"], socket)]
+    if test:
+        return {"would": waiting}
+    taken = [name for name, value in waiting.items() if _taken(name, value["file"], socket)]
+    gone = {name for name in taken if waiting[name]["file"] == db_pending.REMOVED}
+    db_client.note_online(socket, sorted({*db_client.set_online(socket), *taken} - gone))
+    after = __salt__["dbinstance.pending"](config, socket, flavour)
+    # A variable may have two names: what went back to its default under one may be in the file under the other.
+    if gone and after.keys() - waiting.keys():
+        settle(config, socket, flavour)
     return {
-        "done": {name: waiting[name] for name in done},
-        "left": {name: value for name, value in waiting.items() if name not in done},
+        "done": {name: waiting[name] for name in taken if name not in after},
+        "left": {name: value for name, value in waiting.items() if name not in taken},
+        "adjusted": {name: after[name] for name in taken if name in after},
     }
+
+
+@arguments.checked
+def upgrade(socket: str = SOCKET, test: bool = False) -> bool:
+    """Finish a major upgrade of MariaDB with ``mariadb-upgrade``, and return whether that was due.
+
+    socket
+        The server's local socket. MySQL upgrades its tables by itself.
+    test
+        Dry run: only return whether it is due.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbinstance.upgrade
+    """
+    before = __salt__["dbinstance.health"](socket)
+    if not before["ok"]:
+        raise Refused(f"no server answers on this node: {before['error']}", "`salt-run hadb.status` finds it")
+    if before["upgrade_due"] and not test:
+        tool = ["mariadb-upgrade", "--no-defaults", "--user=root", f"--socket={socket}"]
+        said = run(__salt__["cmd.run_all"], tool, timeout=None).out
+        if __salt__["dbinstance.health"](socket).get("upgrade_due", True):
+            raise NotProven(
+                "mariadb-upgrade has run", said[-500:], "run `mariadb-upgrade --force` on this node"
+            )
+    return bool(before["upgrade_due"])
 
 
 def _taken(name: str, value: str, socket: str) -> bool:

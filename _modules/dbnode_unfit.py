@@ -47,7 +47,7 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
     return [
         *_config(database),
         *_account(database["user"]),
-        *_apparmor(database),
+        *_apparmor(database, document["backup"].get("directory", "")),
         *_port(database),
         *_running(document),
     ]
@@ -106,10 +106,10 @@ def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
         yield db_fitness.reason(error.reason, error.remedy)
 
 
-def _apparmor(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
+def _apparmor(database: dict[str, Any], backups: str) -> Iterator[dict[str, Any]]:
     facts = __salt__["dbnode.apparmor_facts"](database["flavour"])
     places = [database["socket"], database["pid_file"], database["error_log"]]
-    rules = db_apparmor.rules(database["datadir"], places, database["config_file"])
+    rules = db_apparmor.rules(database["datadir"], places, database["config_file"], backups)
     wanted = db_apparmor.override(database["flavour"], rules, facts["profiles"], facts["local"])
     if facts["enabled"] and wanted and wanted.text != facts["local"]:
         yield db_fitness.reason(

@@ -13,6 +13,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from hadb_core import notices
+from hadb_core.backup import health, settings
 from hadb_core.errors import HadbError
 from hadb_core.orch import takeover as summary
 from hadb_core.pacemaker import (
@@ -34,8 +36,8 @@ __salt__: Mapping[str, Any]
 # Where Pacemaker saves the CIB, which it does within a second of a change.
 _SAVED = Path(CIB_FILE)
 _LOOKS = 6
-# /usr/lib/hadb/fitness writes it on each node.
-ATTRIBUTE = "hadb-fitness"
+# /usr/lib/hadb/fitness writes them on each node.
+ATTRIBUTE, SERVICE = "hadb-fitness", "hadb-service"
 _PAUSE = 0.3
 
 
@@ -55,7 +57,8 @@ def takeover(node: str | None = None, resource: str = GROUP) -> dict[str, Any]:
     Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its
     server counts too (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere),
     ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``found`` and ``remedy``, the command
-    that mends it. Raises an error when that cannot be told: no cluster here, or no such resource.
+    that mends it. ``findings`` has the same of the active node: what is wrong with the service or its backups.
+    Raises an error when that cannot be told: no cluster here, or no such resource.
 
     CLI Example:
 
@@ -67,7 +70,8 @@ def takeover(node: str | None = None, resource: str = GROUP) -> dict[str, Any]:
     if found["node"] != found["active"] and resource == GROUP:
         told = takeover_obstacles.of_itself(_told_by(found["node"]))
         found["obstacles"] += [one._asdict() for one in told]
-    return {**found, "ready": not found["obstacles"]}
+    findings = _of_active(found["active"]) if found["active"] and resource == GROUP else []
+    return {**found, "ready": not found["obstacles"], "findings": findings}
 
 
 def _foreseen(node: str | None, resource: str) -> dict[str, Any]:
@@ -181,11 +185,17 @@ def _saved_version() -> tuple[int, int]:
     return cib_merge.version(cib_merge.parse(_SAVED.read_text(encoding="utf-8"), str(_SAVED)))[:2]
 
 
-def _told_by(node: str) -> str:
-    """Return what a node tells the cluster about itself, ``""`` when it tells nothing."""
-    ask = ["attrd_updater", "--query", "--name", ATTRIBUTE, "--node", node]
-    # A node that was not given this check yet has no such attribute; 2.1 and 3.0 end with different codes then.
-    return takeover_obstacles.attribute(_run(ask, answers=range(256)).out)
+def _told_by(node: str, attribute: str = ATTRIBUTE) -> str:
+    return notices.asked(__salt__["cmd.run_all"], attribute, node)
+
+
+def _of_active(node: str) -> list[dict[str, str]]:
+    """Return what the active node finds wrong with the service and its backups."""
+    told = [_told_by(node, SERVICE)]
+    if settings.read().directory:
+        told.append(_told_by(node, health.ATTRIBUTE) or notices.written(*health.SILENT))
+    found = (notices.read(one) for one in told if one not in ("", health.WELL))
+    return [dict(zip(("code", "found", "remedy"), one, strict=True)) for one in found]
 
 
 def _cib() -> ET.Element:

@@ -19,7 +19,6 @@ import hadb_clusters
 import hadb_salt
 import hadb_watch
 from hadb_core import arguments, resources
-from hadb_core.database import db_backup
 from hadb_core.findings import absent, is_error, report, unfenceable
 from hadb_core.orch import preflight, progress, proofs, rehearsal, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing, standstill
@@ -125,10 +124,9 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     settings = master["hadb.document"]()
     if not settings.get("nodes") and not cluster and (clusters := hadb_clusters.known(__opts__)):
         return _all(master, clusters)
-    saved = ["backup"] if settings["backup"].get("directory") else []
     # Only hadb's own agent leaves a note of when it has switched a node off.
     remembered = ["fenced"] if cib_fencing.gives_head_start(settings) else []
-    facts = master["hadb_master.facts"](["cluster", "takeover", *remembered, *saved], quick=True)
+    facts = master["hadb_master.facts"](["cluster", "takeover", *remembered], quick=True)
     views = {
         node: known["cluster"]
         for node, known in facts.items()
@@ -142,8 +140,6 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     foreseen = next((facts[node].get("takeover") for node, known in views.items() if known is best), None)
     bmc = _bmc(master, settings, where) if takeover.idle_fence(best, where) else ""
     summary = takeover.headline(best, where, None if is_error(foreseen) else foreseen, [*waits, *holds], bmc)
-    if saved and takeover.code(summary) == 0:
-        summary = takeover.unsaved(summary, _backups(facts))
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
         "cluster": summary,
@@ -253,16 +249,6 @@ def _bmc(master: Any, settings: Mapping[str, Any], node: str) -> str:
     peer = documents.peer_of(settings, node)
     known = master["hadb_master.facts"](["bmc"], quick=True).get(peer, {}).get("bmc", {})
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
-
-
-def _backups(facts: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return what is wrong with the nightly backups, and what to do, as far as the nodes tell."""
-    runs = {
-        node: known["backup"]
-        for node, known in facts.items()
-        if "backup" in known and not is_error(known["backup"])
-    }
-    return list(db_backup.remarks(runs, datetime.datetime.now(datetime.timezone.utc)))
 
 
 def _minions(cluster: str | None) -> Collection[str]:

@@ -1,15 +1,15 @@
-"""The operator's verbs for backups: make one, list them, give one back.
+"""The operator's commands for backups: make one, list them, restore one.
 
 A part of the runner ``hadb``: Salt's loader joins files of one virtual name.
 """
 
-import datetime
+import contextlib
 from typing import Any
 
 import hadb_salt
-from hadb_core.database import db_backup, db_binlog
+from hadb_core.backup import recovery, timelines
 from hadb_core.errors import HadbError, Refused
-from hadb_pair import Pair, say
+from hadb_pair import Pair, Silent
 
 __virtualname__ = "hadb"
 
@@ -24,15 +24,15 @@ _told = hadb_salt.told(lambda: __context__)
 @_told
 def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
-    Back up the running database now, and tell which backups there are.
+    Back up the running database, and list the backups and the times that a restore can reach.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
     test
-        Only tell which there are.
+        Only list.
 
-    Clients work on meanwhile. A server is started from the copy before it counts. Every night the nodes do the same by
-    themselves, at ``hadb:backup:at``.
+    Clients work on meanwhile. A server is started from the copy and checks its tables before it counts. Every
+    night the nodes do the same by themselves, at ``hadb:backup:at``.
 
     CLI Example:
 
@@ -42,30 +42,31 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
         salt-run hadb.backup test=True
     """
     pair = Pair(__opts__, cluster, alone=False)
-    directory = _directory(pair)
+    directory, database = _directory(pair), pair.settings["database"]
     done = {}
     if not test:
         if not pair.active:
             raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
-        say(f"Backing up the database of {pair.active} to {directory} ...")
-        database = pair.settings["database"]
-        made = pair.do(
-            "dbbackup.make",
-            directory,
-            pair.settings["backup"]["keep"],
-            database["config_file"],
-            database["socket"],
-            through=pair.active,
-        )
+        how = (directory, pair.settings["backup"]["keep"], database["config_file"], database["socket"])
+        made = pair.watch("dbbackup.make", *how, through=pair.active)
         if "skipped" in made:
             raise HadbError(f"{made['skipped']}: `salt-run hadb.status`")
-        done = {"result": f"{made['name']} is whole: {made['bytes'] >> 20} MiB in {made['seconds']} s"}
-    found = {
-        name: f"{about['bytes'] >> 20} MiB of {about['node']}, {about['server']}"
-        for node in pair.members
-        for name, about in pair.do("dbbackup.available", directory, through=node).items()
+        done = {
+            "result": f"Backup {made['name']} verified: {made['bytes'] >> 20} MiB in {made['seconds']:.0f} s"
+        }
+    own, other = _catalogs(pair, pair.with_volume or pair.members[0])
+    skipped = {**other.get("skipped", {}), **own["skipped"]}
+    return {
+        **done,
+        "backups": {**other.get("backups", {}), **own["backups"]},
+        "restorable": [
+            recovery.Window(*window).line + ("" if own["origin"] else f" (volume {volume[:8]})")
+            for volume, windows in own["windows"].items()
+            for window in windows
+            if own["origin"] in ("", volume)
+        ],
+        **({"skipped": skipped} if skipped else {}),
     }
-    return {**done, "backups": found}
 
 
 @_told
@@ -76,25 +77,28 @@ def restore(
     test: bool = False,
     cluster: str | None = None,
     until: str | None = None,
+    undo: bool = False,
 ) -> dict[str, Any]:
     """
-    Give the cluster's database, or one of its databases, back as a backup has it.
+    Restore the cluster's database from a backup, up to any moment, or one of its databases.
 
     name
-        Which backup; default: the newest. ``salt-run hadb.backup test=True`` lists them.
+        Which backup; default: the newest of this database's history. ``hadb.backup test=True`` lists them.
     database
         Only this one, ``glance``; default: everything, accounts included.
     replace
         Also where there are tables already. They are kept, and the answer says where.
     test
-        Only say what would be done.
+        Dry run: verify backup and binlogs, and say what would be done.
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
     until
-        Also give back what was written after the backup, up to this moment: ``'2026-12-20 14:05:00'`` by the master's clock and zone, or
-        ``now``. Only for the whole database.
+        Point-in-time recovery: the database as clients saw it at ``'2026-12-20 14:05:00'``, in the master's
+        zone, or with ``now`` after the last commit. Only for the whole database.
+    undo
+        Instead bring back the data that the last whole restore has put aside.
 
-    The whole database is copied and tried first, and clients are without it only while old and new are exchanged.
+    The whole database is copied and tried first; the downtime is one stop and one start of the server.
 
     CLI Example:
 
@@ -104,58 +108,100 @@ def restore(
         salt-run hadb.restore 2026-12-20T023000Z replace=True
         salt-run hadb.restore until='2026-12-20 14:05:00' replace=True
     """
+    moment = timelines.moment(until)
+    if moment and database != "*":
+        raise Refused("`until` is only for the whole database", "leave out `until` or `database`")
+    if undo and (name or moment or database != "*"):
+        raise Refused("`undo` takes no backup, moment or database", "`salt-run hadb.restore undo=True`")
     pair = Pair(__opts__, cluster)
-    directory, node = _directory(pair), pair.with_volume
+    directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
     if not node:
         raise HadbError("no node has the volume: `salt-run hadb.status` says why")
-    moment, database = _moment(until), "" if database == "*" else str(database)
-    if moment and database:
-        raise Refused("a moment is only for the whole database", "leave out `until` or `database`")
-    known = pair.do("dbbackup.available", directory, through=node)
-    name = db_backup.chosen(known, f"{node}:{directory}", name, moment)
-    what = f"database {database}" if database else "the whole database"
-    state = f"as {name} has it{_followed(pair, node, known[name], moment) if moment else ''}"
-    if test:
-        return {"result": f"{what} would be given back on {node} {state}"}
-    say(f"Giving back {what} on {node} {state} ...")
-    server = pair.settings["database"]
-    files = {"config": server["config_file"], "socket": server["socket"], "replace": replace}
-    if database:
-        done = pair.do("dbbackup.restore_database", directory, database, name, through=node, **files)
-        return {"result": f"{what} is {state}", "before": done["old"] or "nothing"}
-    places = {
+    how = {"through": node, "socket": server["socket"], "test": test}
+    source = {"name": name, "replace": replace, "config": server["config_file"]}
+    verb = "Would restore" if test else "Restored"
+    if database != "*":
+        done = pair.watch("dbbackup.restore_database", directory, database, **source, **how)
+        return _answer(f"{verb} database {database} from {_source(done)} on {node}", done, done.get("old"))
+    how |= {
         "datadir": server["datadir"],
         "mount_point": pair.settings["storage"]["filesystem"]["mount_point"],
-        "user": server["user"]["name"],
     }
-    limit = moment.isoformat() if moment else ""
-    done = pair.do("dbbackup.restore", directory, name, through=node, until=limit, **files, **places)
-    return {
-        "result": f"{what} is {state}",
-        "next": "`salt-run state.orchestrate hadb.orch` gives accounts the pillar's passwords, `salt-run hadb.backup` begins anew",
-        "before": f"{node}:{done['old']}; remove it when all is well",
-    }
-
-
-def _moment(until: str | None) -> datetime.datetime | None:
-    """Return the moment that an operator has written; without a zone it is this machine's."""
-    if not until:
-        return None
-    if until == "now":
-        return datetime.datetime.now().astimezone()
+    if undo:
+        done = pair.do("dbbackup.undo", directory, **how)
+        return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
+    if moment:
+        _refuse_lesser(pair, node, moment)
+        source["until"] = "now" if moment == recovery.LATEST else timelines.told(moment)
     try:
-        return datetime.datetime.fromisoformat(str(until).replace("Z", "+00:00")).astimezone()
-    except ValueError:
-        raise Refused(f"until: {until!r} is no moment", "write it as '2026-12-20 14:05:00'") from None
+        done = pair.watch("dbbackup.restore", directory, user=server["user"]["name"], **source, **how)
+    except Silent as error:
+        back = (
+            "the data is whole, old or restored. If the database is stopped: `crm resource start db-server`"
+        )
+        raise HadbError(f"{error}; {back}") from None
+    answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, moment)}", done, _kept(node, done))
+    if test:
+        return answer
+    # Of an older series' backup. Should it fail, `hadb.status` names it with the command.
+    with contextlib.suppress(HadbError):
+        pair.do("dbinstance.upgrade", server["socket"], through=node)
+    return {**answer, "next": "`salt-run hadb.deploy` gives the accounts the pillar's passwords"}
 
 
-def _followed(pair: Pair, node: str, about: dict[str, Any], moment: datetime.datetime) -> str:
-    """Return in words what the binary log adds to a backup. Raises Refused where the other node has more of it."""
-    where = {"log": about["log"], "datadir": pair.settings["database"]["datadir"]}
-    ends = {one: pair.do("dbbackup.logged", _directory(pair), through=one, **where) for one in pair.members}
-    reached = db_binlog.reached(ends, node, moment).astimezone()
-    told = f", and with what followed until {reached:%Y-%m-%d %H:%M:%S %Z}"
-    return told if reached >= moment else f"{told}, where the saved log ends"
+def _answer(result: str, done: dict[str, Any], before: str | None) -> dict[str, Any]:
+    answer = {
+        "result": result,
+        "before": "old" in done and (before or "nothing"),
+        "downtime": "downtime" in done and f"{done['downtime']} s",
+        "warnings": done["warnings"],
+    }
+    return {key: value for key, value in answer.items() if value}
+
+
+def _source(done: dict[str, Any]) -> str:
+    return f"backup {done['name']} ({done['origin']})"
+
+
+def _kept(node: str, done: dict[str, Any]) -> str:
+    return f"{node}:{done.get('old')}; `salt-run hadb.restore undo=True` brings it back, remove it when all is well"
+
+
+def _replayed(done: dict[str, Any], moment: float | None) -> str:
+    if not moment:
+        return ""
+    end = ", the last commit" if done["latest"] else ", where the archive ends"
+    reached = timelines.told(min(moment, done["through"]))
+    return f", replaying binlogs up to {reached}{end if done['through'] < moment else ''}"
+
+
+def _catalogs(pair: Pair, node: str) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return what a node could restore, and what the other one could as far as it tells."""
+    where, peer = (_directory(pair), pair.settings["database"]["datadir"]), pair.other(node)
+    # The other one first: on a share that grows it must not seem to have more.
+    try:
+        other = pair.do("dbbackup.catalog", *where, through=peer) if peer in pair.members else {}
+    except HadbError as error:
+        other = {"skipped": {peer: str(error)}}
+    return pair.do("dbbackup.catalog", *where, through=node), other
+
+
+def _refuse_lesser(pair: Pair, node: str, moment: float) -> None:
+    """Raise Refused where each node archives to its own disk, and the other one gets closer to a moment."""
+    own, other = _catalogs(pair, node)
+    origin, peer = own["origin"] or other.get("origin"), pair.other(node)
+    here, there = (
+        max(
+            (min(end, moment) for start, end, _ in one.get("windows", {}).get(origin, ()) if start <= moment),
+            default=0,
+        )
+        for one in (own, other)
+    )
+    if there > here:
+        raise Refused(
+            f"the archive on {peer} reaches {timelines.told(there)}; that on {node}, which has the volume, does not",
+            f"`crm node standby {node}` gives {peer} the volume; restore then, and end with `crm node online {node}`",
+        )
 
 
 def _directory(pair: Pair) -> str:

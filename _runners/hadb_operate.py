@@ -7,7 +7,7 @@ from typing import Any
 
 import hadb_salt
 import hadb_upgrade
-from hadb_core.errors import HadbError
+from hadb_core.errors import HadbError, Refused
 from hadb_pair import Pair
 
 __virtualname__ = "hadb"
@@ -65,6 +65,7 @@ def maintain(
     test: bool = False,
     cluster: str | None = None,
     upgrade: bool = False,
+    major: bool = False,
 ) -> dict[str, Any]:
     """
     Empty a node for patches and a reboot, and take it back afterwards.
@@ -80,6 +81,9 @@ def maintain(
     upgrade
         Do all of it: empty the node, give it its distribution's new packages, reboot it and take it back. Without a node for both, one
         after the other, with one switchover in all; what has nothing to wait for is left alone. Interrupted, it can be started again.
+    major
+        With ``upgrade``: consent to a new series of the database server, from which there is no way back. A backup
+        is made first where the pillar has backups, and ``mariadb-upgrade`` runs at the end.
 
     CLI Example:
 
@@ -91,7 +95,9 @@ def maintain(
     """
     pair = Pair(__opts__, cluster, node)
     if upgrade:
-        return _upgrade(pair, [pair.known(node)] if node else [pair.known(pair.passive), pair.active], test)
+        return _upgrade(
+            pair, [pair.known(node)] if node else [pair.known(pair.passive), pair.active], test, major
+        )
     if done:
         return _take_back(pair, pair.known(node or pair.emptied), test)
     node = pair.known(node or pair.passive)
@@ -134,6 +140,16 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
     if test or not apply:
         return {"waiting": _settings(pair, "dbinstance.pending")}
     settled = _settings(pair, "dbinstance.settle")
+    if adjusted := settled.get("adjusted"):
+        raise Refused(
+            "; ".join(
+                f"the server has made {one['in_force']} of {name} = {one['file']}"
+                for name, one in adjusted.items()
+            ),
+            "write "
+            + ", ".join(f"`{name}: {one['in_force']}`" for name, one in adjusted.items())
+            + " under hadb:database:settings, `salt-run hadb.deploy`, then the same again",
+        )
     if not settled["left"]:
         return {"result": "everything is in force", "online": settled["done"]}
     to = pair.passive
@@ -154,24 +170,52 @@ def _empty(pair: Pair, node: str) -> dict[str, Any]:
     return moved
 
 
-def _upgrade(pair: Pair, nodes: list[str], test: bool) -> dict[str, Any]:
+def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str, Any]:
     """Upgrade and reboot nodes one after the other, each only where something waits for that."""
-    held = pair.emptied  # perhaps by a run that was cut off
-    waiting = {node: hadb_upgrade.waiting(pair, node) for node in nodes}
-    due = [node for node in nodes if waiting[node] or node == held]
-    if test or not due:
-        return {"result": "nothing was changed", "waiting": waiting}
+    cut_off = pair.emptied if pair.emptied and hadb_upgrade.is_under_way(pair, pair.emptied) else ""
+    held = "" if cut_off else pair.emptied
+    offered = {node: hadb_upgrade.waiting(pair, node) for node in nodes}
+    waiting = {node: list(packages) for node, packages in offered.items()}
+    due = [node for node in nodes if waiting[node] or node == cut_off]
+    series = hadb_upgrade.new_series(pair, offered)
+    if test:
+        return {
+            "result": "nothing was changed",
+            "waiting": waiting,
+            **({"needs major=True": series} if series else {}),
+        }
+    if not due:
+        return {"result": "nothing was changed", "waiting": waiting, **hadb_upgrade.finish(pair)}
+    if held and pair.other(held) in due:
+        raise Refused(
+            f"{held} is in standby, so the database cannot leave {pair.other(held)}",
+            f"`salt-run hadb.maintain {held} done=True` first, or `salt-run hadb.maintain {held} upgrade=True`",
+        )
+    if series and not major:
+        raise Refused(
+            f"this is a major upgrade, {series}: the old server cannot open the data afterwards",
+            "add major=True",
+        )
     if due[0] == pair.active:
         pair.refuse_unable(pair.passive)
-    moved: dict[str, Any] = {}
+    done: dict[str, Any] = {"upgraded": waiting}
+    if series and pair.settings["backup"].get("directory"):
+        saved: dict[str, Any] = __salt__["hadb.backup"](pair.name)
+        if "retcode" in saved:
+            return saved
+        done["backup"] = saved["result"]
+    if held:
+        hadb_upgrade.carry_out(pair, held)
+        return {"result": f"{held} stays in standby until `salt-run hadb.maintain {held} done=True`", **done}
     for node in due:
         if waiting[node]:
-            moved |= _empty(pair, node)
+            hadb_upgrade.mark(pair, node, under_way=True)
+            done |= _empty(pair, node)
             hadb_upgrade.carry_out(pair, node)
         back = _take_back(pair, node, test=False)
         if "retcode" in back:
             return back
-    return {"result": f"all proofs hold; {pair.active} has the database", "upgraded": waiting, **moved}
+    return {**hadb_upgrade.finish(pair), "result": f"all proofs hold; {pair.active} has the database", **done}
 
 
 def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
@@ -180,6 +224,7 @@ def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
         return {"result": f"{node} would be taken back"}
     pair.do("pacemaker.online", node)
     able = pair.wait_able(node)
+    hadb_upgrade.mark(pair, node, under_way=False)
     proofs = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return proofs

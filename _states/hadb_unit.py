@@ -40,6 +40,9 @@ def running(name: str) -> dict[str, Any]:
     """
     if __salt__["hadb_unit.well"](name, running=True):
         return _well(name, f"{name} runs, and starts at boot")
+    if not __opts__["test"]:
+        # A unit that this one triggers may have been removed and written again; Salt only looks at this one.
+        __salt__["service.systemctl_reload"]()
     return _service("running", name, enable=True)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import hadb_salt
+import hadb_watch
 from hadb_core import resources
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import MINION, is_error
@@ -163,6 +164,11 @@ class Pair:
                 break
             time.sleep(PAUSE)
         return str(foreseen["node"])
+
+    def watch(self, function: str, *arg: Any, through: str, **kwarg: Any) -> Any:
+        """Call a function that takes long, as :meth:`do` does, and print its progress."""
+        with hadb_watch.shown(self._opts, [self._minions[through]]):
+            return self.do(function, *arg, through=through, progress=True, **kwarg)
 
     def do(self, function: str, *arg: Any, through: str = "", **kwarg: Any) -> Any:
         """Call a function on a node, by default any that is in the cluster.

@@ -24,7 +24,7 @@ hadb {{ unit }} does not start at boot any more:
   service.disabled:
     - name: {{ unit }}
 {% endfor %}
-{% for unit in ("hadb-fitness.service", "hadb-backup.timer", "hadb-log.path") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
+{% for unit in ("hadb-fitness.service", "hadb-backup.timer", "hadb-log.path", "hadb-log.service") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
 hadb leaves no running {{ unit }}:
   service.dead:
     - name: {{ unit }}

@@ -65,7 +65,7 @@ def replace(
     except BaseException:
         Path(draft).unlink(missing_ok=True)
         raise
-    _sync(place.parent)
+    sync(place.parent)
 
 
 def end(path: str | Path, size: int) -> str:
@@ -86,9 +86,14 @@ def sizes(folder: str | Path) -> Iterator[int]:
                 yield Path(place, name).lstat().st_blocks * 512
 
 
+def nearest(path: str | Path) -> Path:
+    """Return a path, or the nearest directory above it that exists."""
+    return next(one for one in (Path(path), *Path(path).parents) if one.exists())
+
+
 def room(path: str | Path) -> int:
     """Return how many bytes fit into the filesystem of a path, without what is kept for root."""
-    found = os.statvfs(path)
+    found = os.statvfs(nearest(path))
     return found.f_bavail * found.f_frsize
 
 
@@ -110,10 +115,10 @@ def _make(folder: Path) -> None:
     for one in reversed(missing):
         one.mkdir(exist_ok=True)
         one.chmod(0o755)  # a umask of 077 would lock out the server that reads the file
-        _sync(one.parent)
+        sync(one.parent)
 
 
-def _sync(folder: Path) -> None:
+def sync(folder: Path) -> None:
     """Put a directory on the disk: the new name in it, not only the file."""
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:

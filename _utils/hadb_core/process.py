@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextvars import ContextVar
-from typing import Any, NamedTuple
+from typing import IO, Any, NamedTuple
 
 from hadb_core.errors import CommandFailed, NotStarted, Unreadable
 
@@ -97,31 +97,49 @@ def asking_once(*programs: str) -> Iterator[None]:
         _KNOWN.reset(token)
 
 
-def piped(first: Sequence[str], second: Sequence[str], env: Mapping[str, str] | None = None) -> None:
-    """Let one command read what another one writes, however much it is: Salt has pipes only through a shell.
+def directly(argv: list[str], **how: Any) -> dict[str, Any]:
+    """Do what Salt's ``cmd.run_all`` does for :func:`run`, in a service that runs without Salt."""
+    try:
+        done = subprocess.run(
+            argv,
+            input=how["stdin"] or "",
+            env={**os.environ, **how["env"]},
+            timeout=how["timeout"],
+            capture_output=True,
+            encoding="utf-8",
+            errors="replace",
+        )
+    except subprocess.TimeoutExpired:
+        return {"retcode": 124, "stderr": f"it did not end within {how['timeout']} s"}
+    return {"retcode": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
 
-    first, second
-        The writer and the reader.
-    env
-        As for :func:`run`.
 
-    Raises :class:`~hadb_core.errors.CommandFailed` when one of them fails.
+@contextlib.contextmanager
+def feeding(argv: Sequence[str], into: IO[bytes] | None = None) -> Iterator[IO[bytes]]:
+    """Give the standard input of a command, for more than fits into memory: Salt has pipes only through a shell.
+
+    into
+        Where its output goes, such as the input of another one.
+
+    Raises :class:`~hadb_core.errors.CommandFailed` when it fails. That hides the failure of a command that fed it.
     """
-    there = {**os.environ, **LOCALE, **(env or {})}
-    with (
-        tempfile.TemporaryFile() as said,
-        subprocess.Popen(first, stdout=subprocess.PIPE, stderr=said, env=there) as writer,
-    ):
-        assert writer.stdout
-        read = subprocess.run(second, stdin=writer.stdout, capture_output=True, env=there, check=False)
-        # A writer whose reader has given up would wait for ever.
-        writer.stdout.close()
-        code = writer.wait()
-        said.seek(0)
-        if read.returncode:
-            raise CommandFailed(second, read.returncode, err=read.stderr.decode(errors="replace"))
-        if code:
-            raise CommandFailed(first, code, err=said.read().decode(errors="replace"))
+    with tempfile.TemporaryFile() as said:
+        process = subprocess.Popen(
+            argv,
+            stdin=subprocess.PIPE,
+            stdout=into or subprocess.DEVNULL,
+            stderr=said,
+            env={**os.environ, **LOCALE},
+        )
+        assert process.stdin
+        try:
+            yield process.stdin
+        finally:
+            with contextlib.suppress(BrokenPipeError):
+                process.stdin.close()
+            if process.wait():
+                said.seek(max(0, said.tell() - 2000))
+                raise CommandFailed(argv, process.returncode, err=said.read().decode(errors="replace"))
 
 
 def _salt(run_all: RunAll, argv: list[str], **how: Any) -> tuple[Mapping[str, Any] | None, str]:

@@ -68,3 +68,7 @@ def in_cluster(cluster: Mapping[str, Any]) -> bool:
         ``pacemaker.status()``.
     """
     return bool(cluster["running"]) and FILESYSTEM in cluster["resources"]
+
+
+# The tag of the events by which a long job on a node tells how far it is.
+PROGRESS = "hadb/progress"

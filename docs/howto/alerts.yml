@@ -91,3 +91,18 @@ groups:
         annotations:
           summary: The last backup that a server could start from is older than 36 hours
           remedy: salt-run hadb.backup
+
+      - alert: DatabaseBackupFault
+        expr: hadb_backup_ok == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A backup has failed or is missing, or the binlog archive does not reach the present
+          remedy: salt-run hadb.status
+
+      - alert: DatabaseArchiveLag
+        expr: time() - max by (job) (hadb_archive_timestamp_seconds) > 600
+        labels: {severity: warning}
+        annotations:
+          summary: No binlog has been archived for ten minutes
+          remedy: salt-run hadb.status

@@ -1,10 +1,26 @@
-# A backup every night, on whichever node has the database, and what is written between two of them; without hadb:backup:directory
-# there is none, and nothing is installed. Scope: node. Safe to run again; a backup that is under way goes on.
+# A backup every night on the active node, and the binlog archive; without hadb:backup:directory nothing is installed.
+# Scope: node. Safe to run again; a backup that is under way goes on.
 {% from "hadb/map.jinja" import hadb with context %}
-{% from "hadb/database/units.jinja" import started, gone with context %}
-{% set backup, settings = hadb.backup, "/etc/hadb/backup.conf" %}
-{% set wanted = [] if backup.directory is not defined else ["hadb-backup", "hadb-log"] if backup.log else ["hadb-backup"] %}
-{% set client, reader = {"mariadb": ("mariadb", "mariadb-binlog"), "mysql": ("mysql", "mysqlbinlog")}[hadb.database.flavour] %}
+{% set backup, settings, systemd = hadb.backup, "/etc/hadb/backup.conf", "/etc/systemd/system/" %}
+{% set units = ["hadb-backup.timer", "hadb-backup.service", "hadb-log.service"] %}
+{% set wanted = backup.directory is defined %}
+{# hadb-log.path is of release 0.1.0. #}
+{% for unit in ["hadb-log.path"] + ([] if wanted else units) if salt["file.file_exists"](systemd ~ unit) %}
+{% if unit != "hadb-backup.service" %}
+hadb leaves no running {{ unit }}:
+  service.dead:
+    - name: {{ unit }}
+    - enable: False
+    - require_in:
+      - file: hadb leaves no {{ unit }}
+{% if wanted %}
+      - file: hadb backup has hadb-log.service
+{% endif %}
+{% endif %}
+hadb leaves no {{ unit }}:
+  file.absent:
+    - name: {{ systemd ~ unit }}
+{% endfor %}
 {% if wanted %}
 include:
   - hadb.package
@@ -13,9 +29,13 @@ hadb backup has {{ settings }}:
   file.managed:
     - name: {{ settings }}
     - contents:
-      - "# Managed by Salt (hadb). Read by hadb-backup.service and hadb-log.service."
+      - "# Managed by Salt (hadb). Read by hadb-backup.service, hadb-log.service and the module dbbackup."
       - directory={{ backup.directory }}
       - keep={{ backup.keep }}
+      - keep_days={{ backup.get("keep_days", 0) }}
+      - log={{ backup.log }}
+      - cluster={{ hadb.cluster_name }}
+      - nodes={{ hadb.nodes | sort | join(" ") }}
       - config={{ hadb.database.config_file }}
       - socket={{ hadb.database.socket }}
     - user: root
@@ -23,15 +43,33 @@ hadb backup has {{ settings }}:
     - mode: '0644'
     - makedirs: True
     - dir_mode: '0755'
-{% else %}
-hadb leaves no {{ settings }}:
-  file.absent:
-    - name: {{ settings }}
-{% endif %}
-{% for service, starter in {"hadb-backup": "hadb-backup.timer", "hadb-log": "hadb-log.path"}.items() %}
-{% if service in wanted %}
-{{ started(service, starter, settings, at=backup.at, socket=hadb.database.socket, client=client, reader=reader) }}
-{% else %}
-{{ gone(service, starter) }}
-{% endif %}
+{% set code = salt["hadb.version"]().core_path.rpartition("/")[0] %}
+{% for unit in units %}
+hadb backup has {{ unit }}:
+  file.managed:
+    - name: {{ systemd ~ unit }}
+    - source: salt://hadb/files/{{ unit }}
+    - template: jinja
+    - context: {{ {"at": backup.at, "python": grains.pythonexecutable, "code": code} | json }}
+    - user: root
+    - group: root
+    - mode: '0644'
 {% endfor %}
+{% for unit in ("hadb-backup.timer", "hadb-log.service") %}
+hadb backup starts {{ unit.partition(".")[0] }}:
+  hadb_unit.running:
+    - name: {{ unit }}
+    - watch:
+      - file: hadb backup has {{ unit }}
+      - file: hadb backup has {{ settings }}
+    - require:
+      - sls: hadb.package
+      - file: hadb backup has hadb-backup.service
+{% endfor %}
+{% else %}
+{% for path in (settings, "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}
+hadb leaves no {{ path }}:
+  file.absent:
+    - name: {{ path }}
+{% endfor %}
+{% endif %}

@@ -1,7 +1,8 @@
-"""What a backup costs the clients that write meanwhile, and how much memory it takes."""
+"""How long a backup takes, what it costs clients and memory, and the downtime of a restore."""
 
 from __future__ import annotations
 
+import json
 import re
 import time
 from collections.abc import Callable
@@ -17,44 +18,96 @@ from scenario.stage import wait_whole
 from bench.results import Keep
 
 # What the lab's volume and a node's own disk have room for.
-_MEGABYTES = 1000
+_SMALL, _MEGABYTES = 100, 1000
 _BEFORE_SECONDS = 60.0
 _FILL_SECONDS = 600.0
 _BACKUP_SECONDS = 900.0
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 1}}
 _UNIT = "hadb-backup.service"
 _FILL = (
-    "CREATE DATABASE hadb_bench; USE hadb_bench; CREATE TABLE fill (id INT AUTO_INCREMENT PRIMARY KEY, data LONGBLOB); "
-    f"INSERT INTO fill (data) SELECT REPEAT(CHAR(65 + seq % 26), 1000000) FROM seq_1_to_{_MEGABYTES}"
+    "SET sql_log_bin = 0; CREATE OR REPLACE DATABASE hadb_bench; USE hadb_bench; "
+    "CREATE TABLE fill (id INT AUTO_INCREMENT PRIMARY KEY, data LONGBLOB); "
+    "INSERT INTO fill (data) SELECT REPEAT(CHAR(65 + seq % 26), 1000000) FROM seq_1_to_{}"
 )
+_PLAIN = (
+    "mariadb-backup --defaults-file=/etc/hadb/my.cnf --user=root --backup --target-dir=/backup/plain && "
+    "mariadb-backup --prepare --target-dir=/backup/plain"
+)
+_EMPTY = "rm -rf /backup/2* /backup/plain /dbmnt/mysql.before-*; sync"
 # Of all its processes together, pages of files that the kernel can drop left out.
 _MEMORY = f"cat /sys/fs/cgroup/system.slice/{_UNIT}/memory.stat 2>/dev/null || true"
 
 
-def measure(lab: Lab, directory: Path, keep: Keep, tell: Callable[[str], None]) -> None:
-    """Measure how fast a client writes before and during a backup.
+def measure(lab: Lab, rounds: int, directory: Path, keep: Keep, tell: Callable[[str], None]) -> None:
+    """Measure backups beside the plain tool, restores beside switchovers, and writes during a backup.
 
     keep
         Takes what :mod:`bench.backup_verdict` reads.
 
     Raises LabError or AssertionError when it cannot be measured.
     """
-    home = wait_whole(lab).home("db-server") or lab.nodes[0]
     with saying(lab, _PILLAR):
-        for node, states in minions(document(lab.apply())).items():
-            assert not failed(states), f"{node}: {failed(states)}"
+        _apply(lab)
+        home, found = _home(lab), {"idle": {}}
         try:
-            tell(f"backup: filling the database with {_MEGABYTES} MB")
-            lab.ask(home, f'mariadb -e "{_FILL}"', timeout=_FILL_SECONDS)
-            keep(_measured(lab, home, directory, tell))
+            for size in (_SMALL, _MEGABYTES):
+                tell(f"backup: {size} MB")
+                lab.ask(home, f'mariadb -e "{_FILL.format(size)}"', timeout=_FILL_SECONDS)
+                found["idle"][size] = [_idle(lab, home) for _ in range(rounds)]
+                if size == _SMALL:
+                    found["downtime"] = [_downtimes(lab, directory) for _ in range(rounds)]
+            lab.ask(home, _EMPTY, timeout=_FILL_SECONDS)
+            keep(found | _measured(lab, home, directory, tell))
         finally:
             lab.ask(
-                home,
-                "mariadb -e 'DROP DATABASE IF EXISTS hadb_bench'; rm -rf /backup/*",
+                _home(lab),
+                f"mariadb -e 'DROP DATABASE IF EXISTS hadb_bench'; {_EMPTY}",
                 timeout=_FILL_SECONDS,
             )
-    for states in minions(document(lab.apply())).values():
-        assert not failed(states), failed(states)
+    _apply(lab)
+
+
+def _apply(lab: Lab) -> None:
+    for node, states in minions(document(lab.apply())).items():
+        assert not failed(states), f"{node}: {failed(states)}"
+    assert "result" in lab.runner("pending", "apply=True")
+
+
+def _home(lab: Lab) -> str:
+    return wait_whole(lab).home("db-server") or lab.nodes[0]
+
+
+def _idle(lab: Lab, home: str) -> dict[str, float]:
+    """Return the seconds of the plain tool, of hadb's backup, and of the trial start within that."""
+    lab.ask(home, _EMPTY, timeout=_FILL_SECONDS)
+    began = time.monotonic()
+    lab.ask(home, _PLAIN, timeout=_BACKUP_SECONDS)
+    plain = time.monotonic() - began
+    lab.ask(home, _EMPTY, timeout=_FILL_SECONDS)
+    made = document(
+        lab.ask(home, "salt-call --local --out=json dbbackup.make /backup", timeout=_BACKUP_SECONDS)
+    )["local"]
+    about = json.loads(lab.ask(home, f"cat /backup/{made['name']}/hadb-backup.json").stdout)
+    return {"plain": round(plain, 1), "ours": made["seconds"], "trial": about["trial_seconds"]}
+
+
+def _downtimes(lab: Lab, directory: Path) -> dict[str, float]:
+    """Return what a writing client loses by a restore to the last commit, and by a switchover there and back."""
+    directory.mkdir(parents=True, exist_ok=True)
+    gaps = []
+    for command in (("restore", "until=now", "replace=True"), ("switchover",), ("switchover",)):
+        writer = Writer(lab, "bench restore", directory)
+        writer.start()
+        try:
+            done = lab.runner(*command)
+            assert "result" in done, done
+            writer.wait_writing(time.monotonic(), _BEFORE_SECONDS)
+        finally:
+            end = writer.stop()
+        assert set(writer.read().acked) <= set(writer.read_back()["ids"]), f"{command[0]} has lost writes"
+        gaps.append(writer.read().longest_gap(end).seconds)
+    lab.ask(_home(lab), "rm -r /dbmnt/mysql.before-*")
+    return {"restore": round(gaps[0], 1), "switchover": round(sum(gaps[1:]) / 2, 1)}
 
 
 def _measured(lab: Lab, home: str, directory: Path, tell: Callable[[str], None]) -> dict[str, Any]:

@@ -99,7 +99,7 @@ class Bench:
             elif item.kind == TOLD:
                 told.measure(stand.lab, self._rounds, BUILD / "runs" / TOLD, self._kept(item.kind), self._tell)
             elif item.kind == BACKUP:
-                backup.measure(stand.lab, BUILD / "runs" / BACKUP, self._kept(item.kind), self._tell)
+                backup.measure(stand.lab, self._rounds, BUILD / "runs" / BACKUP, self._kept(item.kind), self._tell)
             elif item.kind == CALM:
                 calm.measure(stand.lab, self._minutes, BUILD / "runs" / CALM, self._kept(item.kind), self._tell)
         except _FAULTS as error:

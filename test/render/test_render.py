@@ -58,7 +58,7 @@ def test_a_site_with_backups_has_a_timer_on_each_node(minion):
     units = {one["name"]: one for one in site.cmd("state.show_low_sls", "hadb.database.backup")}
     assert units["/etc/systemd/system/hadb-backup.timer"]["context"]["at"] == "03:00"
     assert "directory=/backup" in units["/etc/hadb/backup.conf"]["contents"]
-    assert {"hadb-backup.timer", "hadb-log.path"} <= units.keys()
+    assert {"hadb-backup.timer", "hadb-log.service"} <= units.keys()
     (packages,) = [
         one["pkgs"]
         for one in site.cmd("state.show_low_sls", "hadb.package")

@@ -201,6 +201,10 @@ class Lab:
         """Run hadb.orch on the master; the result may be a failure."""
         return self.verb("salt-run", "--out=json", "state.orchestrate", "hadb.orch", *words, check=False, timeout=timeout)
 
+    def runner(self, name: str, *words: str) -> Any:
+        """Return what ``salt-run hadb.NAME`` answers, which may be a failure."""
+        return document(self.verb("salt-run", "--out=json", f"hadb.{name}", *words, check=False, timeout=ORCHESTRATION_SECONDS))
+
     def apply(self, *words: str, target: str = "*") -> CompletedProcess[str]:
         """Run ``state.apply hadb`` on nodes; the result may be a failure."""
         return self.verb("salt", "--out=json", "--static", "-t", "60", target, "state.apply", "hadb", *words, check=False,

@@ -1,90 +1,185 @@
-"""A database comes back from last night's backup, by the verbs and the timer that a site has: its files are lost, then all machines."""
+"""Backups on a real NFS export, by the commands and the timer that a site has, through failovers and losses."""
 
 from __future__ import annotations
 
+import time
+
+import pytest
+
 from hadblab import ssh
+from scenario.client.writer import Writer
 from scenario.faults.faults import PIDS
+from scenario.formula import pillars
 from scenario.formula.pillars import saying
-from scenario.formula.salt_result import failed, minions, orchestration
-from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
-from scenario.session import Session
+from scenario.formula.salt_result import failed, minions
+from scenario.lab import Lab, document
+from scenario.session import Session, build
 from scenario.stage import wait_whole
 from scenario.wait import until
 
-_PLACE = "/backup"
-_PILLAR = {"hadb:backup": {"directory": _PLACE, "keep": 2}}
-_GIVEN_UP = 180  # s until both nodes have tried to start a server without data
-_FOLLOWED = 120  # s until the binary log of a server that has started is followed
-_TABLE = "CREATE TABLE glance.images (id INT PRIMARY KEY); INSERT INTO glance.images VALUES (1), (2)"
-_ROWS = "mariadb --skip-column-names --batch --execute 'SELECT COUNT(*) FROM glance.images'"
+_PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
+_EXPORT = "/srv/backup"
+_SECONDS = 150
+_HANG = "nft 'add table inet nfs; add chain inet nfs out { type filter hook output priority 0; }; add rule inet nfs out tcp dport 2049 drop'"
 
 
-def test_a_lost_database_comes_back_from_the_backup_of_the_night(converged: Lab, session: Session) -> None:
+@pytest.fixture(scope="module")
+def site(session: Session):
+    """The cluster with backups on NFS, and a table with the rows 1 and 2."""
+    lab = session.converged()
     session.touched()
-    home = wait_whole(converged).home("db-server") or ""
-    with saying(converged, _PILLAR):
-        for node, states in minions(document(converged.apply())).items():
-            assert failed(states) == {}, node
-        assert "there is no backup yet" in _verb(converged, "status")["cluster"]
-        # The binary log begins with a start of the server.
-        _verb(converged, "pending", "apply=True")
-        home = wait_whole(converged).home("db-server") or ""
-        converged.ask(home, f"mariadb -e '{_TABLE}'")
-        # What the timer starts; only the node with the database makes a backup. Each has a disk of its own here.
-        for _ in converged.nodes:
-            for node in converged.nodes:
-                converged.ask(
-                    node,
-                    "systemctl is-active hadb-backup.timer && systemctl start hadb-backup.service",
-                    timeout=300,
-                )
-            _verb(converged, "switchover")
-        assert _verb(converged, "status")["cluster"].startswith("OK: ")
-        assert len(_verb(converged, "backup", "test=True")["backups"]) == 2
-        assert "glance with 1 tables" in _verb(converged, "restore")["error"]
+    _mount(lab)
+    with saying(lab, _PILLAR):
+        _apply(lab)
+        # The binlog begins with a start of the server.
+        lab.runner("pending", "apply=True")
+        _sql(lab, "CREATE OR REPLACE TABLE images (id INT PRIMARY KEY); INSERT INTO images VALUES (1), (2)")
+        _wait_status(lab, "there is no backup yet")
+        for node in lab.nodes:
+            lab.ask(
+                node, "systemctl is-active hadb-backup.timer && systemctl start hadb-backup", timeout=_SECONDS
+            )
+        _wait_status(lab, "OK: ")
+        yield lab
 
-        # Written after the last backup, so only the binary log has it.
-        until(lambda: _follows(converged, home), _FOLLOWED, "nobody saves the binary log", poll=3)
-        converged.ask(home, "mariadb -e 'INSERT INTO glance.images VALUES (3)'")
-        # Only this node's disk has the whole log, so the volume has to stay where it is.
-        (other,) = set(converged.nodes) - {home}
-        converged.ask(home, f"crm node standby {other}")
-        # At once: a server that is started again while its files go would hold them open, and run.
-        converged.ask(
-            home, f"mv /dbmnt/mysql /dbmnt/gone && mkdir /dbmnt/mysql && kill -9 {PIDS} && rm -r /dbmnt/gone"
-        )
-        until(
-            lambda: _verb(converged, "status")["cluster"].startswith("DOWN: "),
-            _GIVEN_UP,
-            "the database is not given up",
-            poll=3,
-        )
-        given = _verb(converged, "restore", "until=now", "replace=True")
-        assert given["result"].startswith("the whole database is as "), given
-        converged.ask(home, f"crm node online {other}")
-        assert converged.ask(wait_whole(converged).home("db-server") or "", _ROWS).stdout.strip() == "3"
-        assert set(_verb(converged, "verify").values()) == {"proven"}
-        share = ssh.fetch(converged.run, home, "tar", "-C", "/", "--sparse", "-cz", _PLACE.strip("/"))
 
-    # The share outlives both machines and the array; here it is carried over by hand.
+def test_two_restores_in_a_row_with_failovers_between(site: Lab) -> None:
+    assert "glance with 1 tables" in site.runner("restore")["error"]
+    _sql(site, "INSERT INTO images VALUES (3)")
+    site.verb("power", _home(site), "reset")
+    before = _sql(site, "SELECT NOW(); DELETE FROM images")
+    _restore(site, f"until={before}")
+    assert _rows(site) == "1,2,3"
+    _sql(site, "INSERT INTO images VALUES (4)")
+    assert "outage" in site.runner("switchover")
+    _sql(site, "INSERT INTO images VALUES (5)")
+    assert _restore(site, "until=now").endswith("the last commit")
+    assert _rows(site) == "1,2,3,4,5"
+    listed = site.runner("backup", "test=True")
+    assert (len(listed["backups"]), len(listed["restorable"])) == (1, 1), listed
+    _wait_status(site, "OK: ")
+
+
+def test_restored_data_that_does_not_start_is_undone_by_one_command(site: Lab) -> None:
+    rows, home = _rows(site), _home(site)
+    spoil = "until [ -e /dbmnt/mysql.hadb-partial/*_upgrade_info ]; do sleep 0.1; done; : >/dbmnt/mysql.hadb-partial/ibdata1"
+    site.ask(home, f"systemd-run --quiet --collect sh -c '{spoil}'")
+    error = site.runner("restore", "replace=True")["error"]
+    if "The old data is serving again" not in error:
+        assert "`salt-run hadb.restore undo=True`" in error
+        _restore(site, "undo=True")
+    assert _rows(site) == rows
+
+
+def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(site: Lab, tmp_path) -> None:
+    home, began = _home(site), time.monotonic()
+    _sql(site, "CREATE TABLE fill SELECT seq, REPEAT('x', 1000) AS text FROM seq_1_to_60000")
+    writer = Writer(site, "hung share", tmp_path)
+    writer.start()
+    try:
+        copying = "until [ -s /backup/partial-*/glance/fill.ibd ]; do sleep 0.1; done"
+        site.ask(home, f"systemctl start --no-block hadb-backup; {copying}; {_HANG}", timeout=_SECONDS)
+        _wait_status(site, "nothing is archived to /backup since")
+        assert writer.read().longest_gap(time.monotonic()).seconds < 10
+        assert "outage" in site.runner("switchover")
+    finally:
+        writer.stop()
+        site.ask(home, "nft delete table inet nfs")
+    assert [one for one in site.events(began) if one.get("source") == "bmc"] == []
+    _wait_status(site, "the last backup failed")
+    _sql(site, "DROP TABLE fill")
+    assert "verified" in site.runner("backup")["result"]
+    _wait_status(site, "OK: ")
+
+
+def test_backups_are_switched_off_and_on_again(site: Lab) -> None:
+    pillars.send(site, {})
+    _apply(site)
+    assert site.ask(_home(site), "systemctl is-active hadb-log", check=False).stdout.strip() == "inactive"
+    assert "outage" in site.runner("pending", "apply=True")
+    _sql(site, "INSERT INTO images VALUES (6)")
+    pillars.send(site, _PILLAR)
+    _apply(site)
+    assert "outage" in site.runner("pending", "apply=True")
+    assert "no binlogs lead" in site.runner("restore", "until=now", "replace=True")["error"]
+    assert "verified" in site.runner("backup")["result"]
+    _wait_status(site, "OK: ")
+
+
+def test_a_lost_data_directory_comes_back(site: Lab) -> None:
+    _sql(site, "INSERT INTO images VALUES (7)")
+    rows, home = _rows(site), _home(site)
+    archived = "grep -qs 'VALUES (7)' /backup/log-*/*"
+    until(lambda: not site.ask(home, archived, check=False).returncode, _SECONDS, "it is not archived")
+    # At once: a server that is started again while its files go would hold them open, and run.
+    site.ask(
+        home, f"mv /dbmnt/mysql /dbmnt/gone && mkdir /dbmnt/mysql && kill -9 {PIDS} && rm -r /dbmnt/gone"
+    )
+    _wait_status(site, "DOWN: ")
+    assert _restore(site, "until=now").endswith("where the archive ends")
+    assert _rows(site) == rows
+    assert set(site.runner("verify").values()) == {"proven"}
+
+
+def test_a_cluster_that_is_rebuilt_from_nothing_gets_its_data_back(site: Lab, session: Session) -> None:
+    rows = _rows(site)
+    # A real share outlives both machines and the array.
+    share = ssh.fetch(site.run, site.array, "tar", "-C", _EXPORT, "--sparse", "-cz", ".")
     blank = session.blank()
     session.touched()
+    _mount(blank)
+    ssh.send(blank.run, blank.array, share, "tar", "-C", _EXPORT, "-xz")
     with saying(blank, _PILLAR):
-        assert not failed(orchestration(document(blank.orchestrate())))
-        for node in blank.nodes:
-            ssh.send(blank.run, node, share, "tar", "-C", "/", "-xz")
-        given = _verb(blank, "restore", "until=now", "replace=True")
-        assert given["result"].endswith(", where the saved log ends"), given
-        assert blank.ask(wait_whole(blank).home("db-server") or "", _ROWS).stdout.strip() == "3"
-        assert set(_verb(blank, "verify").values()) == {"proven"}
+        build(blank)
+        assert _restore(blank, "until=now").endswith("where the archive ends")
+        assert _rows(blank) == rows
 
 
-def _follows(lab: Lab, node: str) -> bool:
-    return lab.ask(node, "systemctl -q is-active hadb-log.service", check=False).returncode == 0
+def _mount(lab: Lab) -> None:
+    export = f"rm -rf {_EXPORT}/*; mkdir -p {_EXPORT}; echo '{_EXPORT} 10.20.0.0/24(rw,no_root_squash,no_subtree_check)' >/etc/exports"
+    lab.ask(lab.array, f"{export}; systemctl start nfs-server && exportfs -r", timeout=_SECONDS)
+    line = f"10.20.0.20:{_EXPORT} /backup nfs4 hard,nofail 0 0"
+    for node in lab.nodes:
+        lab.ask(node, "apt-get -qq update && apt-get -qq install nfs-common nftables", timeout=_SECONDS)
+        lab.ask(
+            node,
+            f"mountpoint -q /backup || {{ mkdir -p /backup; echo '{line}' >>/etc/fstab; mount /backup; sync; }}",
+        )
 
 
-def _verb(lab: Lab, name: str, *words: str) -> dict:
-    done = lab.verb(
-        "salt-run", "--out=json", f"hadb.{name}", *words, check=False, timeout=ORCHESTRATION_SECONDS
+def _apply(lab: Lab) -> None:
+    for node, states in minions(document(lab.apply())).items():
+        assert failed(states) == {}, node
+
+
+def _home(lab: Lab) -> str:
+    return wait_whole(lab).home("db-server") or ""
+
+
+def _sql(lab: Lab, sql: str) -> str:
+    return lab.ask(
+        _home(lab), f'mariadb --skip-column-names glance -e "{sql}"', timeout=_SECONDS
+    ).stdout.strip()
+
+
+def _rows(lab: Lab) -> str:
+    return _sql(lab, "SELECT GROUP_CONCAT(id ORDER BY id) FROM images")
+
+
+def _restore(lab: Lab, *words: str) -> str:
+    done = lab.runner("restore", "replace=True", *words)
+    print(done)
+    assert "downtime" in done and "warnings" not in done, done
+    return done["result"]
+
+
+def _wait_status(lab: Lab, words: str) -> None:
+    """Wait until the master and both nodes say something."""
+
+    def lines():
+        yield from (lab.ask(node, "hadb-status", check=False, timeout=60).stdout for node in lab.nodes)
+        yield lab.runner("status")["cluster"]
+
+    until(
+        lambda: all(words in line for line in lines()), _SECONDS, lambda: f"not {words}: {list(lines())}", 1
     )
-    return document(done)

@@ -18,6 +18,8 @@ tests:
       - {series: 'node_filesystem_avail_bytes{instance="db1",mountpoint="/dbmnt"}', values: '50x40'}
       - {series: 'node_filesystem_size_bytes{instance="db1",mountpoint="/dbmnt"}', values: '100x40'}
       - {series: 'hadb_backup_timestamp_seconds{job="node"}', values: '0+3600x40'}
+      - {series: 'hadb_archive_timestamp_seconds{job="node"}', values: '0+3600x40'}
+      - {series: 'hadb_backup_ok', values: '1x40'}
       - {series: 'ha_cluster_pacemaker_resources{instance="db3",resource="fence-db4",node="",role="stopped",status="active"}', values: '1x30 0x9'}
       - {series: 'ha_cluster_pacemaker_nodes{instance="db3",node="db3",status="standby"}', values: '0x30 1x9'}
     promql_expr_test:
@@ -39,11 +41,15 @@ tests:
       - {series: 'node_filesystem_avail_bytes{instance="db1",mountpoint="/dbmnt"}', values: '5x600'}
       - {series: 'node_filesystem_size_bytes{instance="db1",mountpoint="/dbmnt"}', values: '100x600'}
       - {series: 'hadb_backup_timestamp_seconds{job="node"}', values: '0x600'}
+      - {series: 'hadb_archive_timestamp_seconds{job="node"}', values: '0x600'}
+      - {series: 'hadb_backup_ok', values: '0x600'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 48h
         exp_samples:
           - {labels: '{alertname="DatabaseActionFailed"}', value: 1}
+          - {labels: '{alertname="DatabaseArchiveLag"}', value: 1}
+          - {labels: '{alertname="DatabaseBackupFault"}', value: 1}
           - {labels: '{alertname="DatabaseBackupLate"}', value: 1}
           - {labels: '{alertname="DatabaseCannotMove"}', value: 1}
           - {labels: '{alertname="DatabaseDown"}', value: 1}

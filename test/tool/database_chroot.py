@@ -22,12 +22,13 @@ from chroots import SERVERS, chroot
 from hadb_core.database import db_config
 
 REPO = Path(__file__).resolve().parents[2]
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}
+ENVIRONMENT = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}
 
 _ENTER = """
 mount -t proc proc "$0/proc" && mount --bind /dev "$0/dev" && mount --bind "$1/run" "$0/run" &&
 mount --bind "$1/dbmnt" "$0/dbmnt" && mount --bind "$1/etc" "$0/etc/hadb" && mount --bind "$1/log" "$0/var/log/mysql" &&
-mount --bind "$2" "$0/mnt" || exit 99
+mount --bind "$1/tmp" "$0/tmp" &&
+mkdir -p "$0/var/lib/hadb" && mount --bind "$1/lib" "$0/var/lib/hadb" && mount --bind "$2" "$0/mnt" || exit 99
 root=$0; shift 2; exec chroot "$root" "$@"
 """
 
@@ -69,12 +70,15 @@ class Node:
     suite: str
     work: Path
     pillar: dict[str, Any] = field(default_factory=dict)
+    formula: str = "/mnt"
 
     def __post_init__(self) -> None:
         self.root = chroot(self.suite)
         self.flavour = SERVERS[self.suite]
-        for name in ("run/mysqld", "dbmnt", "etc", "log"):
+        for name in ("run/mysqld", "dbmnt", "etc", "log", "lib", "tmp"):
             (self.work / name).mkdir(parents=True)
+        # Its own: a server that starts removes the temporary tables of all others from there.
+        (self.work / "tmp").chmod(0o1777)
         user = next(
             line.split(":")
             for line in (self.root / "etc/passwd").read_text().splitlines()
@@ -98,6 +102,11 @@ class Node:
             env=ENVIRONMENT,
         )
 
+    def spawn(self, *argv: str) -> subprocess.Popen[bytes]:
+        """Start a command inside and do not wait."""
+        with (self.work / "spawned.log").open("ab") as log:
+            return subprocess.Popen(self._argv(argv), env=ENVIRONMENT, stdout=log, stderr=log)
+
     def _argv(self, argv: Sequence[str]) -> list[str]:
         return ["unshare", "--mount", "sh", "-c", _ENTER, str(self.root), str(self.work), str(REPO), *argv]
 
@@ -110,8 +119,9 @@ class Node:
                 "kind": kind,
                 "function": function,
                 "args": args,
-                "kwargs": kwargs,
+                "kwargs": {**kwargs, "test": True} if test and kind == "_modules" else kwargs,
                 "test": test,
+                "formula": self.formula,
                 "pillar": self.pillar,
             }
         )
@@ -184,6 +194,8 @@ class Node:
                 "start-stop-daemon",
                 "--start",
                 "--background",
+                # Without one, the server of another test in the same chroot would count as this one.
+                "--pidfile=/run/mysqld/none",
                 "--exec",
                 program,
                 "--",

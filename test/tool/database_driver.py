@@ -6,38 +6,27 @@ chroot of another Debian release cannot use this machine's Salt.
 
 from __future__ import annotations
 
-import functools
 import json
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 
-sys.path[:0] = ["/mnt/_utils", "/mnt/test"]
+ORDER = json.load(sys.stdin)
+FORMULA = Path(ORDER["formula"])
+sys.path[:0] = [f"{FORMULA}/_utils", "/mnt/test"]
 
 from hadb_core.errors import HadbError  # noqa: E402
 from support import load  # noqa: E402
 
-MODULES = (
-    "dbnode",
-    "dbnode_unfit",
-    "dbinstance",
-    "dbcontent",
-    "dbtrial",
-    "dbbackup",
-    "dbbackup_log",
-    "dbbackup_restore",
-)
 # What a cluster does to the server; none runs in a chroot.
-STOP = [
-    "sh",
-    "-c",
-    "$(command -v mariadb-admin || command -v mysqladmin) --no-defaults --socket=/run/mysqld/mysqld.sock shutdown",
-]
-START = [
-    "sh", "-c",
-    "start-stop-daemon --start --background --exec $(command -v mariadbd || command -v mysqld) -- --defaults-file=/etc/hadb/my.cnf;"
-    "for i in $(seq 300); do [ -S /run/mysqld/mysqld.sock ] && exit 0; sleep 0.1; done; exit 1",
-]  # fmt: skip
+DAEMON = "start-stop-daemon --pidfile /run/mysqld/cluster"
+STOP = "start-stop-daemon --stop --oknodo --retry 60 --pid $(cat /run/mysqld/mysqld.pid); rm -f /run/mysqld/*"
+START = (
+    "[ -S /run/mysqld/mysqld.sock ] && exit 0; [ ! -e /run/before-start ] || sh /run/before-start || exit 1;"
+    f"{DAEMON} --start --background --make-pidfile --exec $(command -v mariadbd || command -v mysqld) -- --defaults-file=/etc/hadb/my.cnf;"
+    f"for i in $(seq 1200); do [ -S /run/mysqld/mysqld.sock ] && exit 0; {DAEMON} --status || exit 1; sleep 0.1; done; exit 1"
+)
 
 
 def run_all(
@@ -48,7 +37,7 @@ def run_all(
     **_salt: Any,
 ) -> dict[str, Any]:
     """Stand in for Salt's ``cmd.run_all``."""
-    inside = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **(env or {})}
+    inside = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", **(env or {})}
     try:
         done = subprocess.run(
             argv, input=stdin or "", env=inside, timeout=timeout, capture_output=True, text=True
@@ -58,24 +47,40 @@ def run_all(
     return {"retcode": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
 
 
-def cluster(argv: list[str], resource: str, **_how: Any) -> dict[str, Any]:
-    """Stand in for ``pacemaker.stop`` and ``pacemaker.start``."""
-    done = run_all(argv)
-    return {"lacking": [f"{resource}: {done['stderr']}"] if done["retcode"] else []}
+class Cluster:
+    """Stands in for the module ``pacemaker``. A test may leave scripts: /run/before-stop, /run/before-start."""
+
+    def __init__(self) -> None:
+        self.failures: list[dict[str, Any]] = []
+
+    def stop(self, *_: Any, **__: Any) -> dict[str, Any]:
+        run_all(["sh", "-c", f"[ ! -e /run/before-stop ] || sh /run/before-stop; {STOP}"])
+        return {"lacking": []}
+
+    def start(self, *_: Any, **__: Any) -> dict[str, Any]:
+        if not self.failures and run_all(["sh", "-c", START])["retcode"]:
+            self.failures = [{"operation": "db-server_start_0", "node": "db1", "reason": "it ended"}]
+        return {"lacking": [one["reason"] for one in self.failures]}
+
+    def cleanup(self, *_: Any, **__: Any) -> None:
+        self.failures = []
+
+    def settled(self, *_: Any) -> None:
+        """Nothing happens in the background."""
+
+    def status(self) -> dict[str, Any]:
+        server = {"managed": True, "active": Path("/run/mysqld/mysqld.sock").exists(), "role": "Starting"}
+        return {"running": True, "resources": {"db-server": server}, "failures": self.failures}
 
 
-def main() -> None:
+def main(order: dict[str, Any]) -> None:
     """Carry the order out."""
-    order = json.load(sys.stdin)
-    salt: dict[str, Any] = {
-        "cmd.run_all": run_all,
-        "pacemaker.cleanup": lambda resource: {"lacking": []},
-        "pacemaker.stop": functools.partial(cluster, STOP),
-        "pacemaker.start": functools.partial(cluster, START),
-    }
+    cluster = Cluster()
+    salt: dict[str, Any] = {"cmd.run_all": run_all}
+    salt |= {f"pacemaker.{name}": getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
     opts, pillar = {"test": order["test"]}, order["pillar"]
-    for name in MODULES:
-        module = load(f"_modules/{name}.py", salt=salt, opts=opts, pillar=pillar)
+    for path in sorted(FORMULA.glob("_modules/db*.py")):
+        module = load(str(path), salt=salt, opts=opts, pillar=pillar)
         salt.update(
             {
                 f"{module.__virtualname__}.{key}": value
@@ -98,4 +103,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(ORDER)

@@ -1,150 +1,360 @@
-"""Backups of a real server: whole, startable, restored with what was there before kept, and refused where data could be lost."""
+"""Backups of real servers: restored with the old data kept, and refused where the result would be wrong."""
 
 from __future__ import annotations
 
-import datetime
-import re
+import json
+import os
+import shutil
 import signal
 import subprocess
-from collections.abc import Callable, Iterator
-from pathlib import Path
-from string import Template
 
-import jinja2
 import pytest
+from backup_site import FORMAT_1, PATIENCE, PLACE, Site, tick
 from chroots import SERVERS
-from database_chroot import REPO, Failed, Node, small
+from database_chroot import Failed
+from scenario.wait import until
 
-PLACE = "/run/site/backup"
-ROWS = "SELECT COUNT(*), SUM(id) FROM shop.sold"
-ROUTINE = "DELIMITER //\nCREATE PROCEDURE shop.close() BEGIN DO 1; DO 2; END//\nDELIMITER ;\n"
-
-
-@pytest.fixture(params=sorted(SERVERS))
-def node(request: pytest.FixtureRequest, tmp_path: Path, templates: Callable[[str], Path]) -> Iterator[Node]:
-    made = Node(request.param, tmp_path)
-    made.configure(small(made.flavour, log_bin="binlog"))
-    subprocess.run(["cp", "-a", templates(made.suite), made.work / "dbmnt"], check=True)
-    made.start()
-    made.sql(
-        "CREATE DATABASE shop; CREATE TABLE shop.sold (id INT PRIMARY KEY); INSERT INTO shop.sold VALUES (1), (2);"
-    )
-    yield made
-    made.stop(signal.SIGKILL)
+EVERYWHERE = os.environ.get("HADB_FAULTS") == "all"
+every_server = pytest.mark.parametrize("site", sorted(SERVERS), indirect=True)
+any_server = pytest.mark.parametrize("site", sorted(SERVERS) if EVERYWHERE else ["trixie"], indirect=True)
+mariadb = pytest.mark.parametrize("site", ["bookworm", "trixie"] if EVERYWHERE else ["trixie"], indirect=True)
 
 
-def test_a_backup_gives_back_the_whole_database_or_one_and_keeps_what_was_there(node: Node) -> None:
-    node.sql(ROUTINE)
-    made = node.call("dbbackup.make", PLACE)
-    place = node.work / PLACE.removeprefix("/")
-    assert (
-        list(node.call("dbbackup.available", PLACE))
-        == [made["name"]]
-        == [one.name for one in place.iterdir()]
-    )
-    assert (place / made["name"]).stat().st_mode & 0o077 == 0, "others can read the database"
-    assert node.call("dbbackup.last")["error"] == ""
-    node.sql("INSERT INTO shop.sold VALUES (3); CREATE DATABASE bar; CREATE TABLE bar.t (id INT);")
+@pytest.fixture
+def sites(tmp_path, templates):
+    made = []
+
+    def build(suite="trixie", **how):
+        made.append(Site(suite, tmp_path / str(len(made))))
+        return made[-1].build(templates(suite), **how)
+
+    yield build
+    for one in made:
+        one.close()
+
+
+@pytest.fixture
+def site(request, sites):
+    made = sites(getattr(request, "param", "trixie"))
+    made.insert(1, 2)
+    return made
+
+
+def contents(folder):
+    return {path: path.stat().st_mtime_ns for path in folder.rglob("*")}
+
+
+def hand_over(giver, taker):
+    shutil.copytree(giver.share, taker.share, dirs_exist_ok=True)
+
+
+@every_server
+def test_the_whole_database_or_one_is_restored_and_the_old_data_kept(site):
+    site.query("CREATE PROCEDURE shop.close() BEGIN DO 1; DO 2; END")
+    backup = site.share / site.backup()
+    written = contents(backup)
+    assert list(site.call("dbbackup.available", PLACE)) == [backup.name] == os.listdir(site.share)
+    assert backup.stat().st_mode & 0o077 == 0, "others can read the database"
+    assert site.call("dbbackup.last")["error"] == ""
+    site.query("INSERT INTO shop.sold (id) VALUES (3)", "CREATE DATABASE bar", "CREATE TABLE bar.t (id INT)")
 
     with pytest.raises(Failed, match=r"shop with 1 tables.*replace=True"):
-        node.call("dbbackup.restore_database", PLACE, "shop")
-    one = node.call("dbbackup.restore_database", PLACE, "shop", replace=True)
-    assert (node.sql(ROWS), node.sql("SHOW TABLES FROM bar")) == ("2\t3", "t")
-    assert node.sql("CALL shop.close()") == ""
-    assert "(3)" in (place / Path(one["old"]).name).read_text()
+        site.call("dbbackup.restore_database", PLACE, "shop")
+    with pytest.raises(Failed, match="no tables of a database bar.*it has: shop"):
+        site.call("dbbackup.restore_database", PLACE, "bar", test=True)
+    one = site.call("dbbackup.restore_database", PLACE, "shop", replace=True)
+    assert (site.rows(), site.sql("CALL shop.close(); SHOW TABLES FROM bar"), one["warnings"]) == (
+        [1, 2],
+        "t",
+        [],
+    )
+    assert "(3,NULL)" in site.outside(one["old"]).read_text()
 
     with pytest.raises(Failed, match="the database holds bar with 1 tables"):
-        node.call("dbbackup.restore", PLACE)
-    whole = node.call("dbbackup.restore", PLACE, replace=True)
-    assert (node.sql(ROWS), node.sql("SHOW DATABASES LIKE 'bar'")) == ("2\t3", "")
-    assert (node.work / whole["old"].removeprefix("/") / "bar").is_dir()
-    assert (node.work / "dbmnt/mysql/shop").stat().st_uid == node.uid
+        site.restore(replace="false")
+    whole = site.restore()
+    assert (site.rows(), site.sql("SHOW DATABASES LIKE 'bar'")) == ([1, 2], "")
+    assert (site.outside(whole["old"]) / "bar").is_dir()
+    assert (site.datadir / "shop").stat().st_uid == site.uid
+    assert contents(backup) == written
 
 
-def test_a_restore_goes_on_to_a_moment_by_the_log_that_was_saved(node: Node) -> None:
-    node.call("dbbackup.make", PLACE)
-    moment = int(node.sql("SELECT UNIX_TIMESTAMP()")) + 100
-    for second, row in ((moment - 1, 3), (moment, 4)):
-        node.sql(f"SET timestamp={second}; INSERT INTO shop.sold VALUES ({row}); FLUSH BINARY LOGS;")
-    first = save_log(node)
-    later = save_log(node)
-    assert later["first"] > first["first"], "everything is fetched once more"
-    # A fetch that was cut off never takes the place of a whole one.
-    place = node.work / later["place"].removeprefix("/")
-    whole = (place / later["first"]).read_bytes()
-    for _ in range(2):
-        assert node.call("dbbackup.follow", PLACE)["first"] == later["first"]
-        (place / later["first"]).write_bytes(whole[:9])
-    assert (place / f"{later['first']}~").read_bytes() == whole
-    (about,) = node.call("dbbackup.available", PLACE).values()
-    today = node.call("dbbackup.logged", PLACE, about["log"])
-    for log in (node.work / "dbmnt/mysql").glob("binlog.0*"):
-        log.unlink()
-    assert "" < node.call("dbbackup.logged", PLACE, about["log"]) < today, (
-        "the saved log ends where it was fetched"
+@every_server
+def test_a_second_restore_follows_what_clients_saw_through_a_torn_commit(site):
+    site.backup()
+    before = tick()
+    site.query("DELETE FROM shop.sold")
+    site.restore(before)
+    site.insert(4)
+    site.crash_in_commit(9)
+    site.query("DELETE FROM shop.sold WHERE id = 9")
+    site.insert(5)
+    site.archive()
+    site.lose_volume()
+    with pytest.raises(Failed, match="archive ends before.*the last moment that can be reached is until="):
+        site.restore(tick() + 1)
+    assert site.restore("now")["latest"] is False
+    assert site.rows() == [1, 2, 4, 5]
+
+
+@any_server
+def test_commits_during_a_restore_to_now_are_kept_and_undo_goes_both_ways(site):
+    site.backup()
+    last = site.work / "run/before-stop"
+    last.write_text("mysql -e 'INSERT INTO shop.sold (id) VALUES (3)'; rm $0")
+    assert site.restore("now")["latest"] is True
+    site.insert(4)
+    site.call("dbbackup.undo", PLACE)
+    assert site.rows() == [1, 2, 3]
+    site.call("dbbackup.undo", PLACE)
+    site.insert(5)
+    site.restore("now")
+    assert site.rows() == [1, 2, 3, 4, 5]
+
+
+@any_server
+def test_a_hole_is_reported_and_refused_but_not_before_it_is_needed(site):
+    site.wait_told("[backup-missing]")
+    site.backup()
+    site.wait_told('"ok"')
+    before = tick()
+    site.insert(10)
+    site.archive()
+    site.stop_archiver()
+    site.insert(11)
+    site.query("FLUSH BINARY LOGS")
+    site.insert(13)
+    site.purge()
+    site.wait_told("[archive-hole]")
+    assert "too early" in site.call("dbbackup.unsaved")[0]
+    ((window,),) = site.call("dbbackup.catalog", PLACE)["windows"].values()
+    assert window[0] < before <= window[1] and "too early" in window[2]
+    with pytest.raises(Failed, match="too early.*the last moment"):
+        site.restore("now")
+    site.restore(before)
+    assert site.rows() == [1, 2]
+
+
+@any_server
+@pytest.mark.parametrize("how", ["reset", "unlogged"])
+def test_writes_that_no_binlog_has_end_a_timeline(site, how):
+    site.backup()
+    site.archive()
+    tick()
+    if how == "reset":
+        site.stop_archiver()
+        site.insert(3)
+        site.query("RESET MASTER" if site.flavour == "mariadb" else "RESET BINARY LOGS AND GTIDS")
+    else:
+        site.restart(logged=False)
+        site.wait_told("[binlog-off]")
+        site.insert(3)
+        site.restart()
+    site.insert(4)
+    with pytest.raises(Failed, match="no binlogs lead from any backup"):
+        site.restore("now")
+    site.wait_told("[archive-hole]")
+    site.backup()
+    site.insert(5)
+    site.restore("now")
+    assert site.rows() == [1, 2, 3, 4, 5]
+
+
+@any_server
+def test_backup_and_binlogs_of_format_1_are_restored_to_a_moment(site):
+    site.use_release(FORMAT_1)
+    name = site.backup()
+    site.insert(3)
+    site.archive()
+    site.restart(signal.SIGKILL)
+    site.insert(4)
+    moment = tick()
+    site.insert(5)
+    site.archive()
+    site.lose_volume()
+    site.formula = "/mnt"
+    assert site.call("dbbackup.logged", PLACE, site.call("dbbackup.available", PLACE)[name]["log"])
+    site.restore(moment)
+    assert site.rows() == [1, 2, 3, 4]
+    assert site.call("dbbackup.follow", PLACE) == {"place": f"{PLACE}/{site.timeline()}", "first": site.log()}
+    (site.share / name / "shop/sold.ibd").unlink()
+    with pytest.raises(Failed, match="damaged.*shop.sold"):
+        site.restore()
+
+
+def test_another_clusters_backup_is_only_taken_by_name(site, sites):
+    name, other = site.backup(), sites(cluster="north")
+    hand_over(site, other)
+    with pytest.raises(Failed, match=f"no backup of this cluster.*{name} .cluster nova-db"):
+        other.restore()
+    other.backup(keep=1)
+    hand_over(other, site)
+    assert site.restore("now", test=True)["name"] == name
+    assert other.restore(name=name)["origin"].startswith("cluster nova-db, node ")
+
+
+def test_a_rebuilt_cluster_finds_its_backups_and_asks_once_it_has_new_ones(site, sites):
+    name, rebuilt = site.backup(), sites()
+    site.insert(3)
+    site.archive()
+    hand_over(site, rebuilt)
+    assert rebuilt.restore("now", test=True)["name"] == name
+    rebuilt.backup()
+    with pytest.raises(Failed, match="backups of several volumes"):
+        rebuilt.restore("now")
+    rebuilt.restore("now", name=name)
+    rebuilt.insert(4)
+    rebuilt.restore("now")
+    assert rebuilt.rows() == [1, 2, 3, 4]
+
+
+def test_what_is_damaged_is_named_and_skipped_and_a_failure_is_told(site):
+    first, second, third = (site.backup() for _ in range(3))
+    site.archive()
+    assert site.call("dbbackup.prove", f"{PLACE}/{second}") is True
+    (site.share / third / "hadb-backup.json").write_text("")
+    (site.share / second / "shop/sold.ibd").write_bytes(b"\0" * 4096)
+    (site.share / site.timeline() / "binlog.000001.gz").touch()
+    for call in (site.restore, lambda: site.call("dbbackup.prove", f"{PLACE}/{second}")):
+        with pytest.raises(Failed, match="shop/sold.ibd has a wrong checksum"):
+            call()
+    done = site.restore("now")
+    assert (done["name"], [line.split()[0] for line in done["warnings"]]) == (first, [third, second])
+    assert site.call("dbbackup.make", PLACE, keep=1)["removed"] == [first, second]
+
+    site.stop()
+    (site.datadir / "shop/sold.ibd").unlink()
+    site.start()
+    with pytest.raises(Failed, match="does not count as a backup: table shop.sold"):
+        site.backup(keep=1)
+    assert len(site.call("dbbackup.available", PLACE)) == 1
+    assert "shop.sold" in site.wait_told("[backup-failed]")
+
+
+@mariadb
+def test_a_broken_database_is_restored_with_its_functions_views_and_history(site):
+    site.query(
+        "USE shop",
+        "SET GLOBAL log_bin_trust_function_creators = 1",
+        "CREATE FUNCTION two() RETURNS INT RETURN 2",
+        "SET GLOBAL log_bin_trust_function_creators = 0",
+        "CREATE TABLE price (value FLOAT) WITH SYSTEM VERSIONING",
+        "INSERT INTO price VALUES (1)",
+        "UPDATE price SET value = 1234567",
+        "CREATE VIEW seen AS SELECT two() FROM price",
     )
-
-    until = datetime.datetime.fromtimestamp(moment, datetime.timezone.utc).isoformat()
-    node.call("dbbackup.restore", PLACE, replace=True, until=until)
-    assert node.sql(ROWS) == "3\t6"
-    assert save_log(node)["place"] != first["place"], "two histories in one log"
-
-    # What only the lost log had is not made up for.
-    needed = about["log"]["file"]
-    (node.work / first["place"].removeprefix("/") / needed).unlink()
-    with pytest.raises(Failed, match=f"the binary log number {int(needed[-6:])} was not saved"):
-        node.call("dbbackup.restore", PLACE, replace=True, until=until)
-
-
-def test_a_server_without_a_binary_log_is_named(node: Node) -> None:
-    node.stop()
-    node.configure(small(node.flavour, **{"skip-log-bin": True}))
-    node.start()
-    assert "writes no binary log" in node.call("dbbackup.unsaved")[0]
-    with pytest.raises(Failed, match="writes no binary log"):
-        node.call("dbbackup.follow", PLACE)
+    site.backup()
+    site.query("DROP TABLE shop.price")
+    site.stop()
+    with (site.datadir / "shop/sold.ibd").open("r+b") as table:
+        table.seek(3 * 16384 + 100)
+        table.write(b"x" * 100)
+    site.start()
+    done = site.call("dbbackup.restore_database", PLACE, "shop", replace=True)
+    asked = "SELECT * FROM seen; SELECT COUNT(*) FROM price FOR SYSTEM_TIME ALL; SELECT @@log_bin_trust_function_creators"
+    assert (site.rows(), site.sql(f"USE shop; {asked}").split()) == ([1, 2], ["2", "2", "0"])
+    rounded, unread = done["warnings"]
+    assert "shop.price" in rounded and "sold" in unread and "seen" in unread
+    old = site.outside(done["old"])
+    assert old.stat().st_mode & 0o077 == 0 and (old.with_suffix(".files") / "sold.ibd").exists()
 
 
-def save_log(node: Node) -> dict[str, str]:
-    """Do once what hadb-log.service does for ever."""
-    fetched: dict[str, str] = node.call("dbbackup.follow", PLACE)
-    unit = jinja2.Template((REPO / "hadb/files/hadb-log.service").read_text())
-    reader = {"mariadb": "mariadb-binlog", "mysql": "mysqlbinlog"}[node.flavour]
-    (line,) = re.findall("^ExecStart=(.*)", unit.render(reader=reader), re.MULTILINE)
-    command = Template(line).substitute(fetched, socket="/run/mysqld/mysqld.sock")
-    node.run(command.replace("--stop-never", "--to-last-log").split())
-    return fetched
+@mariadb
+def test_a_share_that_hangs_under_the_backups_lock_lets_commits_go_on(site):
+    # Tables of this engine are copied under the lock.
+    site.query("USE shop", "CREATE TABLE old ENGINE=MyISAM SELECT seq, REPEAT('x', 1000) FROM seq_1_to_40000")
+    hang = "grep -qa old.MYD; touch /run/hangs; exec tail -f /dev/null"
+    site.program("setpriv", f'case $3 in *mbstream) {hang} ;; esac; exec /usr/bin/setpriv "$@"')
+    backup = site.begin(site.order("dbbackup.make", "_modules", PLACE))
+    until((site.work / "run/hangs").exists, PATIENCE, "the backup does not come to its lock", 0.1)
+    site.query("SET lock_wait_timeout = 30", "INSERT INTO shop.old VALUES (0, '')")
+    assert "clients have waited 7 s" in json.loads(backup.communicate(timeout=PATIENCE)[0])["text"]
+    assert "clients have waited" in site.call("dbbackup.last")["error"]
+    assert os.listdir(site.share) == []
 
 
-def test_the_oldest_go_and_a_backup_that_fails_leaves_the_others(node: Node) -> None:
-    first = node.call("dbbackup.make", PLACE)["name"]
-    place = node.work / PLACE.removeprefix("/")
-    # Beside this cluster's, a stranger's, and one that was cut off.
-    strange = place / "2020-01-01T000000Z"
-    strange.mkdir()
-    (strange / "hadb-backup.json").write_text('{"filesystem": "of another cluster"}')
-    (place / ".partial-of-a-dead-node").mkdir()
-    second = node.call("dbbackup.make", PLACE, keep=1)
-    assert second["removed"] == [first]
-    assert set(node.call("dbbackup.available", PLACE)) == {second["name"], strange.name}
-
-    (node.work / "etc/my.cnf").write_text("[mysqld]\nno_such_setting = 1\n")
-    with pytest.raises(Failed, match="no_such_setting"):
-        node.call("dbbackup.make", PLACE, keep=1)
-    assert second["name"] in node.call("dbbackup.available", PLACE)
-    assert "no_such_setting" in node.call("dbbackup.last")["error"]
-
-
-def test_a_damaged_backup_is_not_taken_for_a_good_one(node: Node) -> None:
-    name = node.call("dbbackup.make", PLACE)["name"]
-    assert node.call("dbbackup.prove", f"{PLACE}/{name}") is True
-    (node.work / PLACE.removeprefix("/") / name / "ibdata1").write_bytes(b"\0" * 4096)
-    with pytest.raises(Failed, match="no server starts from"):
-        node.call("dbbackup.restore", PLACE, replace=True)
-    assert node.sql(ROWS) == "2\t3", "the database was touched"
+def test_a_restore_that_fails_or_is_killed_leaves_the_old_data_serving(site):
+    site.backup()
+    site.insert(3)
+    site.set(innodb_log_file_size="100T")
+    with pytest.raises(Failed, match="MiB free, and .* are needed"):
+        site.restore()
+    site.set()
+    killed = site.begin(site.order("dbbackup.restore", "_modules", PLACE, replace=True))
+    until((site.work / "run/hadb/backup/error.log").exists, PATIENCE, "no trial server starts", 0.01)
+    os.killpg(killed.pid, signal.SIGKILL)
+    killed.communicate()
+    (site.work / "run/before-start").write_text("rm $0; exit 1")
+    with pytest.raises(Failed, match="does not start.*The old data is serving again"):
+        site.restore()
+    assert site.rows() == [1, 2, 3]
+    site.restore("now")
+    assert site.rows() == [1, 2, 3]
 
 
-def test_the_node_without_the_database_does_nothing(node: Node) -> None:
-    node.stop()
-    assert node.call("dbbackup.make", PLACE) == {"skipped": "the database does not run on this node"}
-    assert not (node.work / PLACE.removeprefix("/")).exists()
+@mariadb
+@pytest.mark.parametrize("kind", ["absolute paths", "binlogs elsewhere", "encrypted"])
+def test_sites_with_other_settings_are_restored_twice(site, kind):
+    (site.work / "etc/keys").write_text(f"1;{'ab' * 32}\n")
+    subprocess.run(["install", "-d", "-o", str(site.uid), site.work / "dbmnt/logs"], check=True)
+    settings = {
+        "absolute paths": {
+            "innodb_data_home_dir": "/dbmnt/mysql",
+            "log_bin": "/dbmnt/mysql/bin",
+            "binlog_checksum": "NONE",
+        },
+        "binlogs elsewhere": {
+            "log_bin": "/dbmnt/logs/bin",
+            "log_bin_compress": 1,
+            "log_bin_compress_min_len": 10,
+        },
+        "encrypted": {
+            "plugin_load_add": "file_key_management",
+            "file_key_management_filename": "/etc/hadb/keys",
+            "encrypt_binlog": 1,
+        },
+    }
+    site.restart(**settings[kind])
+    site.backup()
+    for row in (3, 4):
+        site.insert(row)
+        site.archive()
+        site.restore("now")
+    assert site.rows() == [1, 2, 3, 4]
+
+
+def test_a_backup_of_an_older_series_is_upgraded_and_one_of_a_later_refused(site, sites):
+    older = sites("bookworm")
+    old = older.backup()
+    hand_over(older, site)
+    site.restore(name=old)
+    assert site.call("dbinstance.health")["upgrade_due"] is True
+    assert [site.call("dbinstance.upgrade") for _ in range(2)] == [True, False]
+    new = site.backup()
+    hand_over(site, older)
+    with pytest.raises(Failed, match="is of server 11.8"):
+        older.restore(name=new)
+
+
+@every_server
+def test_settings_are_read_back_and_removed_ones_end(site):
+    usual = {"default_time_zone": "+01:00", "transaction_isolation": "READ-COMMITTED", "long_query_time": 3}
+    site.restart(**usual, wait_timeout=77)
+    assert site.call("dbinstance.pending", flavour=site.flavour) == {}
+    site.set(**usual | {"long_query_time": 1}, slow_query_log=1, max_allowed_packet="2G")
+    settled = site.call("dbinstance.settle", flavour=site.flavour)
+    assert (sorted(settled["done"]), settled["left"]) == (
+        ["long_query_time", "slow_query_log", "wait_timeout"],
+        {},
+    )
+    assert settled["adjusted"] == {"max_allowed_packet": {"file": "2G", "in_force": "1G"}}
+    site.set(**usual)
+    assert len(site.call("dbinstance.settle", flavour=site.flavour)["done"]) == 3
+    assert site.query("SELECT @@slow_query_log, @@wait_timeout, @@long_query_time") == ((0, 28800, 3),)
+    assert site.call("dbinstance.pending", flavour=site.flavour) == {}
+
+
+def test_the_node_without_the_database_does_nothing(site):
+    site.stop()
+    assert site.call("dbbackup.make", PLACE) == {"skipped": "the database does not run on this node"}
+    assert not site.share.exists()

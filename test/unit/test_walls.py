@@ -9,6 +9,7 @@ CORE = Path(hadb_core.__file__).parent
 DOORS = {
     "storage": set(),
     "database": set(),
+    "backup": {"database"},
     "heartbeat": set(),
     "corosync": set(),
     "fencing": set(),

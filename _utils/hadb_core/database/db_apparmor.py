@@ -11,7 +11,7 @@ import posixpath
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from hadb_core.database import db_backup, db_datadir, db_server
+from hadb_core.database import db_datadir, db_server
 
 DIRECTORY = "/etc/apparmor.d"
 PROFILES: Mapping[str, str] = {"mysql": "usr.sbin.mysqld", "mariadb": "usr.sbin.mariadbd"}
@@ -47,7 +47,7 @@ def rules(datadir: str, files: Sequence[str], config: str, backups: str = "") ->
     """
     places = [datadir, db_datadir.partial_of(datadir), db_server.DIRECTORY]
     if backups:
-        places += [backups, db_backup.DIRECTORY]
+        places += [backups, db_server.OF_BACKUPS]
     lines = [line for place in places for line in (f"  {place}/ r,", f"  {place}/** rwk,")]
     # The socket has a lock file beside it.
     lines += [f"  {pattern} rw," for path in files for pattern in (path, f"{path}.lock")]

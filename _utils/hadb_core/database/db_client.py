@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
+from hadb_core import files
 from hadb_core.database import db_facts, db_server, db_sql
 from hadb_core.errors import CommandFailed, NotReady, Refused
 from hadb_core.process import RunAll, run
 
+_SET_ONLINE = "/run/hadb/set-online"
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -56,6 +59,21 @@ def execute(run_all: RunAll, sql: str, socket: str, **how: Any) -> None:
 def datadir(run_all: RunAll, socket: str) -> str:
     """Return the data directory of the server that answers at a socket."""
     return str(query(run_all, db_facts.DATADIR, socket)[0]["datadir"])
+
+
+def set_online(socket: str) -> list[str]:
+    """Return the settings that hadb has given a server since its start; the server does not say who did."""
+    start, *names = (files.read(_SET_ONLINE) or "-").split()
+    return names if names and start == _start(socket) else []
+
+
+def note_online(socket: str, names: Sequence[str]) -> None:
+    """Record what :func:`set_online` returns."""
+    files.replace(_SET_ONLINE, " ".join([_start(socket), *names]))
+
+
+def _start(socket: str) -> str:
+    return str(Path(socket).stat().st_mtime_ns)
 
 
 def _answer(run_all: RunAll, argv: Sequence[str], sql: str, **how: Any) -> str:

@@ -69,12 +69,16 @@ HEALTH = """SELECT JSON_OBJECT('version', VERSION(), 'log', @@log_error, 'read_o
 """
 UPGRADE_FILES = ("mariadb_upgrade_info", "mysql_upgrade_info")  # the name since 11.0, and before
 DATADIR = "SELECT JSON_OBJECT('datadir', @@datadir);\n"
+# `given`: the server has it from an option file. MariaDB does not say so of log_bin, which is off without one.
 VARIABLES: Mapping[str, str] = {
-    flavour: f"SELECT JSON_OBJECT('name', VARIABLE_NAME, 'value', VARIABLE_VALUE) FROM {table};\n"
-    for flavour, table in (
-        ("mariadb", "information_schema.GLOBAL_VARIABLES"),
-        ("mysql", "performance_schema.global_variables"),
-    )
+    "mariadb": """SELECT JSON_OBJECT('name', VARIABLE_NAME, 'value', VARIABLE_VALUE, 'given',
+ (GLOBAL_VALUE_ORIGIN = 'CONFIG' AND GLOBAL_VALUE_PATH IS NOT NULL AND NOT GLOBAL_VALUE <=> DEFAULT_VALUE)
+ OR (VARIABLE_NAME = 'LOG_BIN' AND VARIABLE_VALUE = 'ON'))
+ FROM information_schema.GLOBAL_VARIABLES JOIN information_schema.SYSTEM_VARIABLES USING (VARIABLE_NAME);
+""",
+    "mysql": """SELECT JSON_OBJECT('name', VARIABLE_NAME, 'value', VARIABLE_VALUE, 'given', VARIABLE_SOURCE = 'EXPLICIT')
+ FROM performance_schema.global_variables LEFT JOIN performance_schema.variables_info USING (VARIABLE_NAME);
+""",
 }
 # MariaDB: "2026-12-19 18:31:17 12 [ERROR] mariadbd: The table 't' is full"; MySQL: "2026-12-19T18:31:17.123456Z 12 [ERROR] ..."
 _FULL = re.compile(
@@ -190,6 +194,17 @@ def durability(row: Mapping[str, Any]) -> dict[str, Any]:
         if str(row[name]).upper() not in db_settings.spellings(wanted):
             faults.append(f"{name} is {row[name]}, not {wanted}: {why}")
     return {"safe": not faults, "faults": faults, "settings": dict(row)}
+
+
+def series(version: str) -> tuple[int, ...]:
+    """Return ``(11, 8)`` of what a server or its package says of its version; nothing where that is none."""
+    found = re.search(r"(\d+)\.(\d+)\.\d+", version)
+    return tuple(map(int, found.groups())) if found else ()
+
+
+def upgrade_file(version: str) -> str:
+    """Return the file in which a MariaDB notes the version of its system tables."""
+    return UPGRADE_FILES[series(version) < (11,)]
 
 
 def upgrade_due(made: str, version: str) -> bool:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import datetime
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from hadb_core.database import db_facts
+
 Reason = dict[str, Any]
-_SERIES = re.compile(r"(\d+)\.(\d+)\.\d+")
 # In the kernel's table of sockets: the column, and what it says of one that listens.
 _CONDITION, _LISTENS = 3, "0A"
 _DAYS_BEFORE = 14  # a certificate is told so long before it expires
@@ -35,10 +35,9 @@ def other_release(installed: str, running: str) -> Iterator[Reason]:
     installed, running
         What ``mariadb --version`` prints here, and what ``VERSION()`` answers where the database runs.
     """
-    here, there = _SERIES.search(installed), _SERIES.search(running)
-    if not here or not there:
+    old, new = db_facts.series(installed), db_facts.series(running)
+    if not old or not new:
         return
-    old, new = (tuple(int(part) for part in found.groups()) for found in (here, there))
     names = f"{old[0]}.{old[1]}", f"{new[0]}.{new[1]}"
     if old < new:
         yield reason(

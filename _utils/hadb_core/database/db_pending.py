@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from hadb_core.database import db_config, db_sql
 
@@ -11,6 +11,8 @@ _SIZE = re.compile(r"(\d+)([kmgtpe])")
 _FRACTION = re.compile(r"(\d+)\.(\d*)")
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _MEBIBYTE = 1 << 20
+REMOVED = "(default)"
+"""As a setting's value in the file: it was taken out."""
 
 
 def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]:
@@ -23,6 +25,18 @@ def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]
         name: {"file": value, "in_force": _in_unit_of(value, in_force[name])}
         for name, value in db_config.of_server(text).items()
         if name in in_force and not _met(name, plain(value), plain(in_force[name]), in_force)
+    }
+
+
+def removed(text: str, in_force: Mapping[str, str], given: Collection[str]) -> dict[str, dict[str, str]]:
+    """Return the settings that a server was ``given`` and that the file lacks: they would end at a failover."""
+    written = db_config.of_server(text)
+    # The server also takes the beginning of a name, and some options are called otherwise than their variable.
+    others = tuple(re.sub("^(default|skip|maximum)_", "", name) for name in written if name not in in_force)
+    return {
+        name: {"file": REMOVED, "in_force": in_force[name]}
+        for name in given
+        if name in in_force and name not in written and not name.startswith(others)
     }
 
 
@@ -48,17 +62,21 @@ def plain(value: str) -> str:
 def set_global(name: str, value: str) -> str:
     """Return the statement that gives a running server a value as the option file has it."""
     word = plain(value)
-    return (
-        f"SET GLOBAL {db_sql.identifier(name)} = {word if _NUMBER.fullmatch(word) else db_sql.text(value)};\n"
-    )
+    if value == REMOVED:
+        word = "DEFAULT"
+    elif word in ("on", "off") and _NUMBER.fullmatch(value.strip()):
+        word = str(int(word == "on"))
+    elif not _NUMBER.fullmatch(word):
+        word = db_sql.text(word.upper() if value.lower() in ("true", "false") else value)
+    return f"SET GLOBAL {db_sql.identifier(name)} = {word};\n"
 
 
 def refuses(said: str) -> bool:
     """Return whether a client's error is the server's no to such a statement.
 
-    1231 and 1232: this value does not do; 1238 and 1193: not while it runs, or not at all.
+    1230 to 1232: this value does not do; 1238 and 1193: not while it runs, or not at all.
     """
-    return bool(re.search(r"ERROR (?:1193|1231|1232|1238) ", said))
+    return bool(re.search(r"ERROR (?:1193|1230|1231|1232|1238) ", said))
 
 
 def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> bool:

@@ -9,6 +9,7 @@ DIRECTORY = "/run/hadb/database"
 SOCKET = f"{DIRECTORY}/mysqld.sock"
 PID_FILE = f"{DIRECTORY}/guard.pid"
 ERROR_LOG = f"{DIRECTORY}/error.log"
+OF_BACKUPS = "/run/hadb/backup"  # the same for the server that runs from a copy
 TRIAL = "trial."  # how directories of trials in it begin
 NAMES = ("mariadbd", "mysqld")
 LIFETIME = 1800  # s; far more than a run needs, so a server that was left behind does not stay
@@ -51,6 +52,8 @@ def local_client(program: str, socket: str) -> list[str]:
         "--skip-column-names",
         "--binary-mode",
         "--default-character-set=utf8mb4",
+        # A socket needs no TLS, and since 11.4 this client refuses a server that has none.
+        *(["--skip-ssl"] if program.endswith("mariadb") else []),
     ]
 
 

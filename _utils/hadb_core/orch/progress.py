@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
+from hadb_core.resources import PROGRESS
+
 # Functions that are hadb's phases; `saltutil.find_job` and other housekeeping are not shown.
 _SYNC = ("saltutil.sync_utils", "saltutil.sync_modules", "saltutil.sync_states")
 _SHOWN = ("state.sls", "state.apply", "hadb.facts", "hadb.look", *_SYNC)
@@ -35,6 +37,8 @@ class View:
         data
             The event's data.
         """
+        if tag == PROGRESS and (not self._minions or data["id"] in self._minions):
+            yield f"{data['id']}: {data['data']['line']}"
         parts = tag.split("/")
         if parts[:2] != ["salt", "job"] or len(parts) < 4:
             return

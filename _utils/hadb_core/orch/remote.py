@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, NamedTuple
 
@@ -12,7 +13,7 @@ SILENT = "it did not answer; is its salt-minion running?"
 # For how long a silent minion is waited for: so many times as long as the last one took that has answered, and so many seconds at least.
 _TIMES, _LEAST = 2, 4.0
 # How Salt's tracebacks name hadb's own errors.
-_OURS = "hadb_core.errors."
+_OURS = re.compile(r"\bhadb_core\.[a-z_.]+(?=[A-Z]\w+(?:: |$))")
 
 
 class Read(NamedTuple):
@@ -104,7 +105,7 @@ def _host(minion: str) -> str:
 
 def _reason(text: Any) -> str:
     """Return what an exception says: all of it when it is hadb's own, else the last line of its traceback."""
-    _, ours, said = str(text).strip().rpartition(_OURS)
+    *ours, said = _OURS.split(str(text).strip())
     if ours:
         return said.partition(": ")[2] or said
     return said.splitlines()[-1].strip() if said else "it gave no reason"

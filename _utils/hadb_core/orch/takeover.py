@@ -71,14 +71,9 @@ def headline(
         ready = [name for name, one in _fences(cluster, where).items() if one["active"] and not one["failed"]]
         could = f"could fence it only by {', '.join(ready)}" if ready else "cannot fence it"
         return f"WARNING: {runs}, {node} {could}: {why_not}, then `crm resource cleanup {device}`"
+    for one in takeover.get("findings", ()):
+        return f"WARNING: {runs}, {node} can take over; {one['found']}: {one['remedy']}"
     return f"OK: {runs}, {node} can take over"
-
-
-def unsaved(line: str, remarks: Sequence[tuple[str, str]]) -> str:
-    """Return a headline that says all is well, or what is wrong with the backups and what to do about it."""
-    for found, remedy in remarks:
-        return f"WARNING: {line.partition(': ')[2]}; {found}: {remedy}"
-    return line
 
 
 def idle_fence(cluster: Mapping[str, Any] | None, node: str) -> str:

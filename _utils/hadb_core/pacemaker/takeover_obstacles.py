@@ -5,7 +5,6 @@ Pacemaker itself says whether: its own simulation of the loss. The reasons are l
 
 from __future__ import annotations
 
-import re
 import xml.etree.ElementTree as ET
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -140,12 +139,6 @@ def _fail_counts(root: ET.Element, node: str) -> dict[str, int]:
             name = rest.partition("#")[0]
             found[name] = min(INFINITY, found.get(name, 0) + (score(pair.get("value", "")) or 0))
     return found
-
-
-def attribute(said: str) -> str:
-    """Return the value in ``attrd_updater --query``'s answer for one node, ``""`` when there is none."""
-    found = re.search(r'\bvalue="([^"]*)"', said)
-    return found[1] if found else ""
 
 
 def of_itself(told: str) -> list[Obstacle]:

@@ -135,7 +135,10 @@ BACKUP = record(
             "'02:30'",
             "clock",
         ),
-        "keep": number("How many are kept.", 1, 1000),
+        "keep": number("Retention: how many backups are kept at least.", 1, 1000),
+        "keep_days": number(
+            "Retention: also keep all that a restore to any moment of so many days needs.", 1, 3660
+        ),
         "log": flag(
             "Also save what is written between two backups, so that a restore can end at any moment; true, unless the "
             "settings have `skip-log-bin`. Each commit then waits for a second write to the disk."

@@ -31,7 +31,7 @@ BY_THE_RUNNER = (
 
 # What no healthy cluster needs, by test_adopt.py, test_backup.py and test_growth.py.
 BY_OTHER_TESTS = (
-    "dbbackup.follow", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
+    "dbbackup.follow", "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
     "pacemaker.adoption_begun", "pacemaker.adopted", "pacemaker.begin_adoption",
 )  # fmt: skip
 

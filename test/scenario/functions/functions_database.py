@@ -34,6 +34,7 @@ CONTENT = (
          lambda a, k: a["mounted"] and a["signs"] == ["mysql/global_priv.frm"] and a["owner"] == 3306 and not a["partial"]),
     Call("dbinstance.health", ACTIVE, {}, lambda a, k: a["ok"] and not a["upgrade_due"] and "MariaDB" in a["version"]),
     Call("dbinstance.durability", ACTIVE, {}, lambda a, k: a["safe"] and a["faults"] == []),
+    Call("dbinstance.upgrade", ACTIVE, {}, lambda a, k: a is False),
     Call("dbinstance.pending", ACTIVE, {}, lambda a, k: a == {}),
     Call("dbinstance.settle", ACTIVE, {}, lambda a, k: list(a["done"]) == ["max_connections"] and a["left"] == {},
          before="mariadb -e 'SET GLOBAL max_connections = 77'", shows=_shows("SELECT @@max_connections", "4096")),
@@ -66,6 +67,7 @@ BACKUP = (
          before="apt-get -qq install mariadb-backup; mariadb -e 'CREATE DATABASE hadb_test; CREATE TABLE hadb_test.t (id INT)'",
          shows=f"[ -f {_BACKUPS}/*Z/ibdata1 ] && [ ! -e /run/hadb/backup ]"),
     Call("dbbackup.available", ACTIVE, {"directory": _BACKUPS}, lambda a, k: [one["node"] for one in a.values()] == [k.active]),
+    Call("dbbackup.catalog", ACTIVE, {"directory": _BACKUPS}, lambda a, k: len(a["backups"]) == 1 and a["skipped"] == {}),
     Call("dbbackup.last", ACTIVE, {}, lambda a, k: a["error"] == "" and bool(a["at"])),
     Call("dbbackup.unsaved", ACTIVE, {}, lambda a, k: a[0] == "the server writes no binary log yet"),
     # The lab's site writes no binary log; test_backup.py has one that does.

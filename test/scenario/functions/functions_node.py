@@ -132,7 +132,7 @@ RUNNER = (
     Runner("hadb.drill", MASTER, {"yes": True}, lambda a, k: k.passive in a["result"]
            and float(a["outage"][k.passive].split()[0]) < 5 < float(a["outage"][k.active].split()[0])),
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),
-    Runner("hadb.backup", MASTER, {"test": True}, lambda a, k: a == {"backups": {}}, pillar=_backups),
+    Runner("hadb.backup", MASTER, {"test": True}, lambda a, k: a == {"backups": {}, "restorable": []}, pillar=_backups),
     Runner("hadb.restore", MASTER, {}, lambda a, k: False, raises="no backup", pillar=_backups),
     Runner("hadb.report", MASTER, {"name": "/tmp/hadb-test", "hours": 1}, lambda a, k: a["files"] > 40 and "not in it" not in a,
            shows="tar -tzf /tmp/hadb-test.tar.gz | grep -q db2/journal.txt", undo="rm /tmp/hadb-test.tar.gz"),

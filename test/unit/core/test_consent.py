@@ -32,7 +32,6 @@ ACTS = {
     "switchover": [],
 }
 READS = {
-    "dbbackup.available": {"2026-12-20T023000Z": {"bytes": 1, "node": "db1", "server": "11.8.6"}},
     "corosync.pending": {"changes": {}, "version": "3.1.9"},
     "corosync.minion_public_key": "key",
 }

@@ -2,27 +2,43 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 from fake_master import FakeMaster, healthy
 
+from hadb_core.backup.timelines import told
 from support import load
 
-ABOUT = {"bytes": 300 << 20, "node": "db1", "server": "11.8.6"}
 NAME = "2026-12-20T023000Z"
+NOON = 1797768000
+DONE = {"name": NAME, "origin": "node db1", "through": NOON, "latest": False, "warnings": []}
+
+
+def catalog(end, origin=""):
+    return {
+        "backups": {NAME: "300 MiB"},
+        "skipped": {},
+        "origin": origin,
+        "windows": {"a": [[NOON - 900, end, ""]]},
+    }
 
 
 @pytest.fixture
 def nodes(monkeypatch: pytest.MonkeyPatch) -> FakeMaster:
+    whole = {**DONE, "old": "/dbmnt/mysql.before-x", "downtime": 4.2}
     nodes = healthy(
         monkeypatch,
-        dbbackup_available={"db1": {NAME: ABOUT}, "db2": {}},
-        dbbackup_make={"db1": {"name": NAME, "bytes": 300 << 20, "seconds": 12, "removed": []}},
-        dbbackup_restore={"db1": {"name": NAME, "old": "/dbmnt/mysql.before-x"}},
-        dbbackup_restore_database={"db1": {"name": NAME, "old": ""}},
+        dbbackup_catalog={"db1": catalog(NOON, "a"), "db2": catalog(NOON - 60)},
+        dbbackup_make={"db1": {"name": NAME, "bytes": 300 << 20, "seconds": 12.2, "removed": []}},
+        dbbackup_restore={"db1": whole},
+        dbbackup_undo={"db1": whole},
+        dbbackup_restore_database={"db1": {**DONE, "old": ""}},
+        dbinstance_upgrade={"db1": True},
     )
     nodes.settings["backup"]["directory"] = "/backup"
+    monkeypatch.setattr("hadb_watch.shown", lambda *_: nullcontext())
     return nodes
 
 
@@ -31,57 +47,38 @@ def runner(nodes: FakeMaster, tmp_path: Path):
     return load("_runners/hadb_backup.py", opts={"cachedir": str(tmp_path)})
 
 
-def test_the_node_with_the_database_makes_a_backup(nodes: FakeMaster, runner) -> None:
+def test_the_active_node_makes_a_backup_and_tells_what_can_be_restored(nodes: FakeMaster, runner) -> None:
     assert runner.backup() == {
-        "result": f"{NAME} is whole: 300 MiB in 12 s",
-        "backups": {NAME: "300 MiB of db1, 11.8.6"},
+        "result": f"Backup {NAME} verified: 300 MiB in 12 s",
+        "backups": {NAME: "300 MiB"},
+        "restorable": [f"from {told(NOON - 900)} to {told(NOON)}"],
     }
-    (made,) = [(minions, how["arg"]) for name, minions, how in nodes.asked if name == "dbbackup.make"]
-    assert made == (["db1"], ["/backup", 7, "/etc/hadb/my.cnf", "/run/mysqld/mysqld.sock"])
+    del nodes.answers["dbbackup_catalog"]["db2"]
+    assert list(runner.backup(test=True)["skipped"]) == ["db2"]
 
 
-def test_a_test_only_looks(nodes: FakeMaster, runner) -> None:
-    assert runner.backup(test=True) == {"backups": {NAME: "300 MiB of db1, 11.8.6"}}
-    assert "would be given back on db1 as 2026" in runner.restore(test=True)["result"]
-    assert {name for name, *_ in nodes.asked} == {"hadb.facts", "dbbackup.available"}
-
-
-def test_one_database_or_all_is_given_back_where_the_volume_is(nodes: FakeMaster, runner) -> None:
+def test_a_restore_names_origin_downtime_and_the_old_data(runner) -> None:
     assert runner.restore(database="glance") == {
-        "result": f"database glance is as {NAME} has it",
+        "result": f"Restored database glance from backup {NAME} (node db1) on db1",
         "before": "nothing",
     }
-    assert nodes.asked[-1][2]["arg"] == ["/backup", "glance", NAME]
-    assert nodes.asked[-1][2]["kwarg"]["replace"] is False
-    assert runner.restore(replace=True)["before"].startswith("db1:/dbmnt/mysql.before-x")
-    assert nodes.asked[-1][2]["kwarg"]["datadir"] == "/dbmnt/mysql"
+    for done in (runner.restore(replace=True), runner.restore(undo=True)):
+        assert done["before"].startswith("db1:/dbmnt/mysql.before-x") and done["downtime"] == "4.2 s"
 
 
-def test_a_moment_that_the_saved_log_does_not_reach_is_told(nodes: FakeMaster, runner) -> None:
-    log = {"place": "log-1-first", "file": "binlog.000001", "position": 4}
-    about = {**ABOUT, "copied": "2026-12-20T02:31:00+00:00", "log": log}
-    nodes.answers["dbbackup_available"] = {"db1": {NAME: about}, "db2": {}}
-    nodes.answers["dbbackup_logged"] = {
-        "db1": "2026-12-20T12:00:00+00:00",
-        "db2": "2026-12-20T11:00:00+00:00",
-    }
-    whole = runner.restore(until="2026-12-20T11:59:00+00:00", replace=True)["result"]
-    assert "with what followed until 2026-12-20 " in whole and not whole.endswith("ends")
-    assert nodes.asked[-1][2]["kwarg"]["until"].startswith("2026-12-20T")
-    assert runner.restore(until="2026-12-20T12:01:00+00:00", replace=True)["result"].endswith(
-        ", where the saved log ends"
-    )
-    nodes.answers["dbbackup_logged"]["db2"] = "2026-12-20T12:00:30+00:00"
-    refused = runner.restore(until="2026-12-20T12:01:00+00:00", replace=True)
-    assert "`crm node standby db1` gives db2 the volume" in refused["error"]
+def test_the_end_of_the_archive_is_told_and_a_peer_with_more_of_it_named(nodes: FakeMaster, runner) -> None:
+    assert runner.restore(until=told(NOON))["result"].endswith(f"replaying binlogs up to {told(NOON)}")
+    assert runner.restore(until="now")["result"].endswith(", where the archive ends")
+    nodes.answers["dbbackup_catalog"]["db2"] = catalog(NOON + 30)
+    assert "result" in runner.restore(until=told(NOON))
+    assert "`crm node standby db1` gives db2 the volume" in runner.restore(until="now")["error"]
 
 
 def test_what_cannot_be_done_is_refused_with_the_remedy(nodes: FakeMaster, runner) -> None:
-    assert (
-        f"db1:/backup has no backup 2020. What to do: name one of {NAME}" in runner.restore("2020")["error"]
-    )
-    assert "no backup that was complete by 2020-01-01" in runner.restore(until="2020-01-01")["error"]
-    assert "'yesterday' is no moment" in runner.restore(until="yesterday")["error"]
+    assert "'yesterday', not a moment" in runner.restore(until="yesterday")["error"]
     assert "only for the whole database" in runner.restore(until="now", database="glance")["error"]
+    assert "takes no backup" in runner.restore(NAME, undo=True)["error"]
+    nodes.answers["dbbackup_restore"] = {}
+    assert "`crm resource start db-server`" in runner.restore()["error"]
     del nodes.settings["backup"]["directory"]
     assert "`hadb:backup:directory: /backup`" in runner.backup()["error"]

@@ -36,6 +36,7 @@ class Operator:
             pacemaker_online=both(SETTLED),
             pacemaker_takeover=both(READY),
             pacemaker_settled=both(SETTLED),
+            file_remove=both(True),
             test_ping=both(True),
             pacemaker_fence=both([{"target": "db2", "status": "success"}]),
         )
@@ -183,6 +184,10 @@ def upgradable(operator: Operator, monkeypatch: pytest.MonkeyPatch, **packages: 
         "file_lstat": both({"st_mtime": 100.0}),
         "status_uptime": both({"since_t": 200}),
         "pkg_upgrade": both({}),
+        "file_touch": both(True),
+        "dbinstance_versions": both({"server": "mariadbd  Ver 10.11.18-MariaDB-0+deb12u1"}),
+        "dbinstance_health": both({"version": "10.11.18-MariaDB-0+deb12u1"}),
+        "dbinstance_upgrade": both({"ret": False}),
         "system_reboot": both(SILENT),
         "file_read": [both(boot) for boot in ("first", "first", "second", "other", "third")],
     }
@@ -207,6 +212,39 @@ def test_both_nodes_are_upgraded_with_one_switchover(
         ("pacemaker.standby", ["db1"]),
         ("pacemaker.online", ["db1"]),
     ]
+
+
+def test_a_new_series_needs_consent_gets_a_backup_first_and_is_finished(operator, monkeypatch):
+    upgradable(operator, monkeypatch, **both({"mariadb-server": "1:11.8.6-0+deb13u1"}))
+    operator.nodes.answers["dbinstance_upgrade"] = {"db2": True}
+    operator.nodes.settings["backup"]["directory"] = "/backup"
+    assert operator.runner.maintain(upgrade=True, test=True)["needs major=True"] == "from 10.11 to 11.8"
+    assert "add major=True" in operator.runner.maintain(upgrade=True)["error"]
+    operator.runner.__salt__["hadb.backup"] = lambda _: {"error": "the share is full", "retcode": 1}
+    assert operator.runner.maintain(upgrade=True, major=True)["error"] == "the share is full"
+    assert operator.done == []
+    operator.runner.__salt__["hadb.backup"] = lambda _: {"result": "Backup B verified"}
+    told = operator.runner.maintain(upgrade=True, major=True)
+    assert (told["backup"], told["system tables"]) == ("Backup B verified", "upgraded")
+
+
+def test_an_upgrade_ends_its_own_standby_and_never_an_operators(operator, monkeypatch):
+    upgradable(operator, monkeypatch, **both({"mariadb-server": "1:10.11.19-0+deb12u1"}))
+    operator.nodes.answers["hadb_facts"]["db1"]["cluster"]["nodes"]["db2"]["standby"] = True
+    operator.nodes.answers["file_file_exists"] = both({"ret": False})
+    assert "db2 is in standby" in operator.runner.maintain(upgrade=True)["error"]
+    assert "db2 stays in standby" in operator.runner.maintain("db2", upgrade=True)["result"]
+    assert operator.done == []
+    operator.nodes.answers["file_file_exists"] = both(True)
+    operator.runner.maintain("db2", upgrade=True)
+    assert ("pacemaker.online", ["db2"]) in operator.done
+
+
+def test_a_setting_that_the_server_has_cut_is_named_and_moves_nothing(operator):
+    cut = {"max_allowed_packet": {"file": "2G", "in_force": "1G"}}
+    operator.nodes.answers["dbinstance_settle"] = {"db1": {"done": {}, "left": {}, "adjusted": cut}}
+    assert "write `max_allowed_packet: 1G`" in operator.runner.pending(apply=True)["error"]
+    assert operator.done == []
 
 
 def test_only_a_node_with_something_to_wait_for_is_emptied(

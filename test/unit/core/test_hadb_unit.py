@@ -40,6 +40,7 @@ def test_without_systemd_nothing_is_known_to_be_well() -> None:
 @pytest.mark.parametrize("well", [True, False])
 def test_only_what_is_not_well_is_left_to_salt(well: bool) -> None:
     states = load("_states/hadb_unit.py", salt={"hadb_unit.well": lambda name, running=False: well})
+    states.__salt__["service.systemctl_reload"] = lambda: True
     states.__states__ = {
         f"service.{function}": lambda name, function=function, **how: {"by": function, **how}
         for function in ("enabled", "running")

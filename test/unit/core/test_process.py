@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from hadb_core.errors import CommandFailed, NotStarted, Unreadable
-from hadb_core.process import Result, asking_once, naming_version, piped, run
+from hadb_core.process import Result, asking_once, directly, feeding, naming_version, run
 
 
 class Salt:
@@ -151,8 +151,18 @@ def test_without_the_systems_reason_nothing_of_salts_text_is_told() -> None:
 
 
 def test_one_command_reads_what_another_writes_and_each_can_fail() -> None:
-    piped(["sh", "-c", "date +%Z"], ["grep", "UTC"], {"TZ": "UTC0"})
+    def pipe(first, second):
+        with feeding(second) as reader, feeding(first, reader) as writer:
+            writer.write(b"word")
+
+    pipe(["tr", "a-z", "A-Z"], ["grep", "WORD"])
     with pytest.raises(CommandFailed, match="grep"):
-        piped(["yes"], ["grep", "--max-count=1", "no such option", "--wrong"])
+        pipe(["yes"], ["grep", "--wrong"])
     with pytest.raises(CommandFailed, match="it is gone"):
-        piped(["sh", "-c", "echo it is gone >&2; exit 3"], ["cat"])
+        pipe(["sh", "-c", "echo it is gone >&2; exit 3"], ["cat"])
+
+
+def test_a_service_runs_commands_without_salt() -> None:
+    assert run(directly, ["cat"], stdin="word").out == "word"
+    with pytest.raises(CommandFailed, match="did not end within"):
+        run(directly, ["sleep", "60"], timeout=0.1)

@@ -10,7 +10,7 @@ from facts import cluster
 from inline_snapshot import snapshot
 
 from hadb_core.findings import report
-from hadb_core.orch.takeover import badness, code, findings, headline, unsaved, warnings
+from hadb_core.orch.takeover import badness, code, findings, headline, warnings
 
 STANDBY = {"found": "the node is in standby", "remedy": "`crm node online db2`", "warning": False}
 PATH = {"found": "LUN 3600 has 1 of 2 paths", "remedy": "`multipath -ll`", "warning": True}
@@ -117,12 +117,10 @@ def test_a_stopped_device_of_another_kind_is_not_called_a_bmc():
 
 
 def test_a_pair_without_a_good_backup_is_told_in_the_first_line():
-    well = "OK: database on db1, db2 can take over"
-    assert unsaved(well, []) == well
-    remarks = [("no backup: none was made", "mend it"), ("later", "x")]
+    told = {**READY, "findings": [{"code": "backup-missing", "found": "no backup", "remedy": "make one"}]}
     assert (
-        unsaved(well, remarks)
-        == "WARNING: database on db1, db2 can take over; no backup: none was made: mend it"
+        headline(cluster(), "db1", told, [])
+        == "WARNING: database on db1, db2 can take over; no backup: make one"
     )
 
 

@@ -327,13 +327,14 @@ def test_the_installed_programs_are_told(node, monkeypatch):
     assert node.module.versions() == {}
 
 
-def test_a_running_server_takes_what_it_can_and_keeps_the_rest(node):
+def test_a_running_server_takes_what_it_can_and_keeps_the_rest(node, monkeypatch):
+    monkeypatch.setattr(db_client, "note_online", lambda socket, names: [waiting.pop(name) for name in names])
     online = load("_modules/dbinstance_online.py", salt={"cmd.run_all": node.run_all})
     waiting = {
         "max_connections": {"file": "500", "in_force": "151"},
         "performance_schema": {"file": "ON", "in_force": "OFF"},
     }
-    online.__salt__["dbinstance.pending"] = lambda *asked: waiting
+    online.__salt__["dbinstance.pending"] = lambda *asked: dict(waiting)
     node.answers["`max_connections` = 500"] = (0, "", "")
     node.answers["`performance_schema`"] = (
         1,

@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from hadb_core.pacemaker.takeover_obstacles import attribute, of_itself
+from hadb_core.notices import value as attribute
+from hadb_core.pacemaker.takeover_obstacles import of_itself
 
 FILES = Path(__file__).resolve().parents[3] / "hadb/files"
 LUNS = ("360014051000000000000000000000000", "360014051000000000000000000000001")

@@ -19,6 +19,7 @@ from hadb_core.pacemaker.takeover_obstacles import failure_timeout, left_behind,
 Real = Callable[[str], str]
 SIMULATE = ["crm_simulate", "--simulate"]
 FITNESS = ["attrd_updater", "--query", "--name", "hadb-fitness", "--node", "db2"]
+SERVICE = ["attrd_updater", "--query", "--name", "hadb-service", "--node", "db1"]
 
 
 def at(node: str, module: SimpleNamespace, monkeypatch: pytest.MonkeyPatch, saved: str = "") -> None:
@@ -36,8 +37,15 @@ def test_pacemaker_is_asked_what_becomes_of_the_loss(
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(
         SIMULATE, out=real("crm_simulate-takeover")
     )
-    commands.expect(FITNESS, code=6)
-    assert module.takeover() == {"ready": True, "active": "db1", "node": "db2", "left": [], "obstacles": []}
+    commands.expect(FITNESS, code=6).expect(SERVICE, code=6)
+    assert module.takeover() == {
+        "ready": True,
+        "active": "db1",
+        "node": "db2",
+        "left": [],
+        "obstacles": [],
+        "findings": [],
+    }
     asked = ET.fromstring(commands.inputs[-2] or "")
     lost = asked.find("status/node_state[@uname='db1']")
     assert lost is not None and lost.get("crmd") == "offline"
@@ -49,7 +57,7 @@ def test_a_node_that_says_it_sees_no_lun_is_not_ready(
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(
         SIMULATE, out=real("crm_simulate-takeover")
     )
-    commands.expect(FITNESS, out='name="hadb-fitness" host="db2" value="LUN 36 is not there"')
+    commands.expect(FITNESS, out='name="hadb-fitness" host="db2" value="LUN 36 is not there"').expect(SERVICE)
     answer = module.takeover()
     assert not answer["ready"] and [one["found"] for one in answer["obstacles"]] == ["LUN 36 is not there"]
 
@@ -59,7 +67,9 @@ def test_a_node_says_in_one_line_how_things_are(
 ) -> None:
     for _ in range(2):
         commands.expect_status(real).expect(QUERY, out=real("cib-running"))
-    commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, code=6)
+    commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, code=6).expect(
+        SERVICE, code=6
+    )
     assert module.headline() == "OK: database on db1, db2 can take over"
     commands.expect(QUERY, code=102)
     assert module.headline().startswith(

@@ -1,0 +1,201 @@
+"""A node in a chroot with a running server, a backup directory and the real archiver, of today or of a release."""
+
+from __future__ import annotations
+
+import datetime
+import json
+import math
+import os
+import shutil
+import signal
+import subprocess
+import time
+import uuid
+from pathlib import Path
+from socket import gethostname
+
+import pymysql
+from database_chroot import Node, small
+from scenario.formula import released
+from scenario.wait import until
+
+from hadb_core.database import db_binlog
+
+PLACE = "/run/site/backup"
+SOCKET = "/run/mysqld/mysqld.sock"
+FORMAT_1 = "1c51678"
+PATIENCE = 120
+
+
+class Site(Node):
+    """A cluster of one node, with the table ``shop.sold``."""
+
+    archiver = None
+
+    def build(self, template: Path, cluster: str = "nova-db", **settings) -> Site:
+        self.share, self.datadir = self.outside(PLACE), self.work / "dbmnt/mysql"
+        self.program("findmnt", f"echo {uuid.uuid4()}")
+        self.program(
+            "attrd_updater", '[ "$1" = --query ] && cat /run/told || echo "value=\\"$5\\"" >/run/told'
+        )
+        (self.work / "etc/backup.conf").write_text(
+            f"directory={PLACE}\ncluster={cluster}\nnodes={gethostname()}\n"
+        )
+        subprocess.run(["cp", "-a", template, self.datadir], check=True)
+        self.restart(**settings)
+        self.query("CREATE DATABASE shop", "CREATE TABLE shop.sold (id INT PRIMARY KEY, note LONGBLOB)")
+        return self
+
+    def close(self) -> None:
+        self.stop_archiver()
+        self.stop(signal.SIGKILL)
+
+    def outside(self, path: str) -> Path:
+        return self.work / path.removeprefix("/")
+
+    def program(self, name: str, script: str) -> None:
+        path = self.work / "run/bin" / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(f"#!/bin/sh\n{script}\n")
+        path.chmod(0o755)
+
+    def use_release(self, commit: str) -> None:
+        paced = released.unpack(self.work / "run/released", commit) / "_utils/hadb_core/database/db_backup.py"
+        # At its own pace it needs a minute for an empty database.
+        paced.write_text(paced.read_text().replace("_SLOWEST = 10 ", "_SLOWEST = 10000 "))
+        self.formula = "/run/released"
+
+    def set(self, logged: bool = True, **settings) -> None:
+        wanted = small(self.flavour, max_connections=100, open_files_limit=1000)
+        self.port = wanted["port"] = getattr(self, "port", wanted["port"])
+        wanted["settings"] |= {**(db_binlog.SETTINGS if logged else {"skip-log-bin": True}), **settings}
+        self.configure(wanted)
+
+    def restart(self, how: int = signal.SIGTERM, **settings) -> None:
+        self.kill(how)
+        self.set(**settings)
+        self.start()
+
+    def kill(self, how: int = signal.SIGKILL) -> None:
+        self.stop(how)
+        for left in (self.work / "run/mysqld").iterdir():
+            left.unlink()
+
+    def connect(self) -> pymysql.Connection:
+        # A socket's path must be short.
+        pid = until(
+            lambda: (self.work / "run/mysqld/mysqld.pid").read_text().strip(), PATIENCE, "no pid", 0.05
+        )
+        return pymysql.connect(
+            unix_socket=f"/proc/{pid}/root{SOCKET}", user="root", autocommit=True, ssl_disabled=True
+        )
+
+    def query(self, *statements: str) -> tuple:
+        with self.connect() as connection, connection.cursor() as cursor:
+            for statement in statements:
+                cursor.execute(statement)
+            return cursor.fetchall()
+
+    def insert(self, *rows: int) -> None:
+        self.query(*(f"INSERT INTO shop.sold (id) VALUES ({row})" for row in rows))
+
+    def rows(self) -> list[int]:
+        return [row for (row,) in self.query("SELECT id FROM shop.sold ORDER BY id")]
+
+    def log(self) -> str:
+        return self.query("SHOW BINARY LOGS")[-1][0]
+
+    def purge(self) -> None:
+        """Let all binlogs but the newest expire."""
+
+        def left():
+            self.query("FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", f"PURGE BINARY LOGS TO '{self.log()}'")
+            return len(self.query("SHOW BINARY LOGS")) == 1
+
+        until(left, PATIENCE, "the server keeps its binlogs", 0.1)
+
+    def backup(self, **how) -> str:
+        return self.call("dbbackup.make", PLACE, **how)["name"]
+
+    def restore(self, until: int | str = "", **how) -> dict:
+        if until == "now" and self.formula != "/mnt":
+            until = tick()
+        if isinstance(until, int):
+            until = datetime.datetime.fromtimestamp(until, datetime.timezone.utc).isoformat()
+        return self.call("dbbackup.restore", PLACE, until=until, **{"replace": True, **how})
+
+    def archive(self) -> None:
+        """Have the archiver run, and wait until it has all that was written."""
+        if self.formula != "/mnt":
+            fetch = self.call("dbbackup.follow", PLACE)
+            reader = {"mariadb": "mariadb-binlog", "mysql": "mysqlbinlog"}[self.flavour]
+            how = f"--no-defaults --read-from-remote-server --raw --to-last-log --user=root --socket={SOCKET}"
+            self.run([reader, *how.split(), f"--result-file={fetch['place']}/", fetch["first"]], check=False)
+            return
+        self.start_archiver()
+
+        def has_all():
+            name, size = self.query("SHOW BINARY LOGS")[-1][:2]
+            said = f'"position": [{int(name[-6:])}, {size}]'
+            return any(said in one.read_text() for one in self.share.glob(f"timeline-{self.timeline()}.json"))
+
+        until(has_all, PATIENCE, "the archiver does not catch up", 0.05)
+
+    def timeline(self) -> str:
+        """Return the name of the directory that this instance's binlogs go to."""
+        record = self.datadir / ".hadb-timeline"
+        if record.exists():
+            return json.loads(record.read_text())["timeline"]
+        restored = json.loads((self.datadir / ".hadb-instance").read_text()).get("restored", "first")
+        return f"log-{(self.work / 'run/bin/findmnt').read_text().split()[-1]}-{restored}"
+
+    def start_archiver(self) -> None:
+        service = ("env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-m", "hadb_core.backup.service")
+        self.archiver = self.archiver or self.spawn(*service)
+        assert self.archiver.poll() is None, (self.work / "spawned.log").read_text()
+
+    def stop_archiver(self) -> None:
+        if self.archiver:
+            self.archiver.kill()
+            self.archiver.wait()
+        self.archiver = None
+
+    def wait_told(self, words: str) -> str:
+        """Wait until the archiver tells the cluster something."""
+        self.start_archiver()
+        told = self.work / "run/told"
+        told.touch()
+        return until(
+            lambda: words in (said := told.read_text()) and said, PATIENCE, f"it does not tell {words}", 0.1
+        )
+
+    def crash_in_commit(self, row: int, **settings) -> None:
+        """Kill the server while it writes a large transaction to its binlog, and start it again."""
+        log = self.datadir / self.log()
+        size, pid = log.stat().st_size, int((self.work / "run/mysqld/mysqld.pid").read_text())
+        with self.connect() as connection, connection.cursor() as cursor:
+            for statement in (
+                "SET binlog_format = ROW",
+                "BEGIN",
+                f"INSERT INTO shop.sold VALUES ({row}, REPEAT('x', 4000))",
+            ):
+                cursor.execute(statement)
+            for count in range(1000):
+                cursor.execute(
+                    f"UPDATE shop.sold SET note = INSERT(note, 1, 4, '{count:04}') WHERE id = {row}"
+                )
+            connection._execute_command(pymysql.constants.COMMAND.COM_QUERY, "COMMIT")
+            until(lambda: log.stat().st_size > size + 1000, PATIENCE, "the commit does not begin", 0)
+            os.kill(pid, signal.SIGKILL)
+        self.restart(signal.SIGKILL, **settings)
+
+    def lose_volume(self) -> None:
+        self.kill()
+        shutil.rmtree(self.datadir)
+
+
+def tick() -> int:
+    """Return a whole second that is after all that happened, and before all that follows."""
+    moment = math.floor(time.time()) + 1
+    until(lambda: time.time() > moment + 0.02, PATIENCE, "the clock stands still", 0.02)
+    return moment

@@ -1,0 +1,137 @@
+"""Which backup leads where, what retention keeps, what is reported, and how a moment may be written."""
+
+import math
+import random
+import time
+
+import pytest
+
+from hadb_core import notices
+from hadb_core.backup import health, records, retention, share, timelines
+from hadb_core.backup.binlog import Position
+from hadb_core.backup.timelines import Backup
+from hadb_core.errors import Refused
+
+FSTAB = """
+# /old /backup
+  # nas:/s /srv nfs
+UUID=1 / ext4
+UUID=2 none swap sw 0 0
+nas:/b /backup nfs defaults 0 0
+nas:/c /backup/deep nfs
+nas:/d /share/ nfs
+"""
+FIRST = timelines.by_name("log-a-first")
+
+
+def backup(at, timeline=FIRST):
+    return Backup(f"b{at}", timeline.name, Position(at, 4), at, {"filesystem": timeline.filesystem})
+
+
+def test_backups_by_hand_do_not_push_the_kept_days_out_nor_another_clusters():
+    made = [backup(at) for at in (10, 20, 30, 40, 41, 42)] + [backup(5, timelines.by_name("log-b-first"))]
+    assert retention.expired({FIRST.name: FIRST}, made, "a", 2, 50) == (
+        ["b10", "b20", "b30", "b40"],
+        {FIRST.name: 41},
+    )
+    assert retention.expired({FIRST.name: FIRST}, made, "a", 2, 25) == (["b10"], {FIRST.name: 20})
+
+
+@pytest.mark.parametrize("seed", range(50))
+def test_retention_leaves_every_moment_of_the_kept_range_reachable(seed):
+    dice, history, made = random.Random(seed), {FIRST.name: FIRST}, [backup(1)]
+    for now in range(2, 30):
+        if dice.random() < 0.7:
+            made.append(backup(now, timelines.seen(history, "a", now)[0]))
+        else:
+            to = dice.randint(1, now - 1)
+            fork = {"parent": timelines.seen(history, "a", to)[0].name, "fork": Position(to, 9)}
+            new = timelines.following(history, "a", now)._replace(**fork)
+            history[new.name] = new
+    since = dice.randint(1, 30)
+    gone = retention.expired(history, made, "a", dice.randint(1, 4), since)
+    for moment in range(since, 31):
+        live = timelines.seen(history, "a", moment)[0]
+        base = timelines.bases(history, [one for one in made if one.name not in gone.backups], live, moment)[
+            0
+        ]
+        assert all(leg.start.number >= gone.logs[leg.timeline] for leg in timelines.legs(history, base, live))
+
+
+def test_a_new_timeline_is_the_latest_also_where_the_clock_was_put_back():
+    second = timelines.following({}, "a", 100)
+    third = timelines.following({second.name: second}, "a", 50)
+    assert third.began > second.began and third.name != second.name
+
+
+@pytest.mark.parametrize(
+    ("seen", "code"),
+    [
+        ({}, None),
+        ({"made": None}, None),
+        ({"through": 1e6 - 29, "error": "no room"}, None),
+        ({"through": 1e6 - 31}, "archive-lag"),
+        ({"failure": 'disk "b"; full\nmore'}, "backup-failed"),
+        ({"made": 0}, "backup-missing"),
+        ({"made": 1e6 - 37 * 3600}, "backup-late"),
+        ({"hole": "binlog 3 is missing"}, "archive-hole"),
+    ],
+)
+def test_status_and_metrics_tell_the_same(seen, code):
+    known = health.Health(**{"through": 1e6, "made": 1e6 - 35 * 3600} | seen)
+    fault = health.verdict(known, "/backup", 1e6)
+    assert f"\nhadb_backup_ok {int(not code)}\n" in health.metrics(known, 1e6)
+    assert (fault and fault[0]) == code
+    if fault:
+        assert notices.read(notices.value(f'value="{notices.written(*fault)}"'))[::2] == fault[::2]
+
+
+def test_a_record_with_any_byte_changed_is_not_believed(tmp_path):
+    path = tmp_path / "record"
+    records.write(path, {"position": 1234})
+    whole = path.read_bytes().strip()
+    assert records.read(path)["position"] == 1234
+    for at in range(len(whole)):
+        path.write_bytes(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1 :])
+        with pytest.raises(ValueError):
+            records.read(path)
+
+
+@pytest.fixture
+def berlin(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")
+        time.tzset()
+        yield
+    time.tzset()
+
+
+def test_a_moment_is_read_as_people_write_it_unless_the_clocks_changed(berlin):
+    written = (
+        "2026-12-20 14:05",
+        "2026-12-20T13:05:00.7Z",
+        " 2026-12-20 13:05:00 UTC",
+        timelines.told(1797771900),
+    )
+    assert {timelines.moment(one) for one in written} == {1797771900}
+    assert timelines.moment("Now") == math.inf
+    with pytest.raises(Refused, match="until='2026-10-25 02:30:00.02:00'"):
+        timelines.moment("2026-10-25 02:30")
+
+
+@pytest.mark.parametrize(
+    ("mounted", "directory", "missing"),
+    [
+        ("/", "/backup/db", "/backup"),
+        ("/backup", "/backup/db", ""),
+        ("/backup", "/backup/deep/db", "/backup/deep"),
+        # The inner one would be mounted where the outer one hides it.
+        ("/", "/backup/deep/db", "/backup"),
+        ("/", "/share/db", "/share"),
+        ("/", "/backups", ""),
+        ("/", "/srv", ""),
+    ],
+)
+def test_a_share_that_is_not_mounted_is_named(mounted: str, directory: str, missing: str) -> None:
+    mountinfo = f"21 1 8:1 / {mounted} rw - ext4 /dev/sda1 rw\n"
+    assert share.not_mounted(FSTAB, mountinfo, directory) == missing
