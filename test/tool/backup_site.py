@@ -19,6 +19,7 @@ from database_chroot import Node, small
 from scenario.formula import released
 from scenario.wait import until
 
+from hadb_core import files
 from hadb_core.database import db_binlog
 
 PLACE = "/run/site/backup"
@@ -83,9 +84,7 @@ class Site(Node):
 
     def connect(self) -> pymysql.Connection:
         # A socket's path must be short.
-        pid = until(
-            lambda: (self.work / "run/mysqld/mysqld.pid").read_text().strip(), PATIENCE, "no pid", 0.05
-        )
+        pid = until(lambda: files.read(self.work / "run/mysqld/mysqld.pid"), PATIENCE, "no pid", 0.05).strip()
         return pymysql.connect(
             unix_socket=f"/proc/{pid}/root{SOCKET}", user="root", autocommit=True, ssl_disabled=True
         )

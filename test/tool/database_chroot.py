@@ -206,8 +206,9 @@ class Node:
             [
                 "sh",
                 "-c",
-                "for i in $(seq 300); do [ -S /run/mysqld/mysqld.sock ] && exit 0; sleep 0.1; done;"
-                "cat /var/log/mysql/error.log >&2; exit 1",
+                # The pid file comes after the socket, and `stop` goes by it.
+                "cd /run/mysqld; for i in $(seq 1200); do [ -S mysqld.sock -a -s mysqld.pid ] && exit 0; sleep 0.1;"
+                "done; cat /var/log/mysql/error.log >&2; exit 1",
             ]
         )
 
