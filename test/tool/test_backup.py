@@ -53,7 +53,11 @@ def test_the_whole_database_or_one_is_restored_and_the_old_data_kept(site):
     site.query("CREATE PROCEDURE shop.close() BEGIN DO 1; DO 2; END")
     backup = site.share / site.backup()
     written = contents(backup)
-    assert list(site.call("dbbackup.available", PLACE)) == [backup.name] == os.listdir(site.share)
+    assert (
+        list(site.call("dbbackup.available", PLACE))
+        == [backup.name]
+        == [one.name for one in site.share.iterdir()]
+    )
     assert backup.stat().st_mode & 0o077 == 0, "others can read the database"
     assert site.call("dbbackup.last")["error"] == ""
     site.query("INSERT INTO shop.sold (id) VALUES (3)", "CREATE DATABASE bar", "CREATE TABLE bar.t (id INT)")
@@ -270,7 +274,7 @@ def test_a_share_that_hangs_under_the_backups_lock_lets_commits_go_on(site):
     site.query("SET lock_wait_timeout = 30", "INSERT INTO shop.old VALUES (0, '')")
     assert "clients have waited 7 s" in json.loads(backup.communicate(timeout=PATIENCE)[0])["text"]
     assert "clients have waited" in site.call("dbbackup.last")["error"]
-    assert os.listdir(site.share) == []
+    assert list(site.share.iterdir()) == []
 
 
 def test_a_restore_that_fails_or_is_killed_leaves_the_old_data_serving(site):

@@ -158,7 +158,7 @@ class Model:
             assert any(isinstance(one, str) for one in self.damaged), refusal
 
     def identity(self) -> tuple:
-        return self.site.rows(), self.site.log(), sorted(os.listdir(self.site.work / "dbmnt"))
+        return self.site.rows(), self.site.log(), sorted((self.site.work / "dbmnt").iterdir())
 
     def has_reason(self, name: str, target: int | str, wanted: State) -> bool:
         if name:
