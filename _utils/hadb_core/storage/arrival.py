@@ -30,11 +30,11 @@ def outstanding(
     last, nudged, left = time.monotonic(), False, missing()
     while left:
         idle = time.monotonic() - last
-        if idle > timeout:
-            break
         if idle > patience and not nudged:
             nudge(left)
             nudged = True
+        elif idle > timeout:
+            break
         time.sleep(_PAUSE)
         before, left = len(left), missing()
         if len(left) < before:

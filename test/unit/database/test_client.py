@@ -109,7 +109,7 @@ def test_a_failure_tells_the_error_line_and_nothing_of_the_statement(
     )
     with refused(
         CommandFailed,
-        "`{client} --no-defaults --protocol=socket --socket=/run/s --user=root --batch --raw --skip-column-names --binary-mode --default-character-set=utf8mb4` ended with exit code 3: ERROR 1 (x): no",
+        "`{client} --no-defaults --protocol=socket --socket=/run/s --user=root --batch --raw --skip-column-names --binary-mode --default-character-set=utf8mb4 --skip-ssl` ended with exit code 3: ERROR 1 (x): no",
         client=client,
     ):
         raise error.value

@@ -99,6 +99,7 @@ def test_a_certificate_is_told_before_it_expires() -> None:
 
 def _document(tmp_path: Path, **database: Any) -> dict[str, Any]:
     return {
+        "backup": {},
         "vips": {"nova": {"address": "10.20.0.50"}},
         "database": {
             "flavour": "mariadb", "binary": "/usr/sbin/mysqld", "config_file": str(tmp_path / "my.cnf"), "datadir": "/d/m",

@@ -10,7 +10,7 @@ from hadb_core.database import db_server
 def test_the_local_client_reads_no_option_file_and_answers_one_a_line() -> None:
     assert db_server.local_client("/usr/bin/mariadb", "/run/s") == [
         "/usr/bin/mariadb", "--no-defaults", "--protocol=socket", "--socket=/run/s", "--user=root", "--batch", "--raw",
-        "--skip-column-names", "--binary-mode", "--default-character-set=utf8mb4",
+        "--skip-column-names", "--binary-mode", "--default-character-set=utf8mb4", "--skip-ssl",
     ]  # fmt: skip
 
 
