@@ -2,6 +2,7 @@
 CACHE ?= $(HOME)/.cache/hadb
 VENV  := $(CACHE)/venv
 OLD   := $(CACHE)/venv-3006
+NOVA  := $(CACHE)/venv-nova
 PY    := $(VENV)/bin/python
 LAB   := test/lab/lab
 DISTRO ?= debian13
@@ -11,7 +12,7 @@ HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 CORE = every_step
 ONCE = corosync_key or step_that_fails or minion_that_is_down or two_runs
 # What `make faults` plays in one lab, in this order.
-PLAYED = discover security build faults why devices functions predictions backup reactor monitoring package growth kitchen clusters
+PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters
 COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
 .DEFAULT_GOAL := help
@@ -97,7 +98,7 @@ scenario: setup ## the whole way in the lab, from blank nodes through every faul
 faults: setup ## all that the lab can show: every fault, function and state, security, growth, upgrades; hours
 	$(MAKE) --keep-going -o setup faults-played upgrade upgrade-older orchestration tool-everywhere
 
-faults-played:
+faults-played: $(NOVA)/.ready
 	mkdir -p build
 	HADB_FAULTS=all $(VENV)/bin/pytest -q $(PLAYED:%=test/scenario/test_%.py) --junit-xml=build/faults.xml
 
@@ -107,7 +108,7 @@ tool-everywhere:
 upgrade-older:
 	$(MAKE) -o setup upgrade DISTRO=debian12 SALT=3006.24
 
-upgrade: setup ## a cluster that the release before built gets today's formula, and the release before again. DISTRO=debian12 SALT=3006.24
+upgrade: setup ## clusters that earlier releases built get today's formula, and their own again. DISTRO=debian12 SALT=3006.24
 	mkdir -p build
 	$(VENV)/bin/pytest -q test/scenario/test_upgrade.py --junit-xml=build/upgrade.xml
 
@@ -155,6 +156,9 @@ $(VENV)/.ready: test/requirements.txt test/requirements-common.txt test/constrai
 
 $(OLD)/.ready: test/requirements-3006.txt test/requirements-common.txt test/constraints.txt
 	test/setup-venv $(OLD) test/requirements-3006.txt
+
+$(NOVA)/.ready: test/requirements-nova.txt
+	test/setup-venv $(NOVA) test/requirements-nova.txt
 
 clean: ## remove what was built here (not the images)
 	rm -rf build

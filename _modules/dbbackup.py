@@ -197,9 +197,9 @@ def unsaved(socket: str = SOCKET) -> list[str]:
         return []
     if not instance.running(__salt__["cmd.run_all"], socket).basename:
         return list(health.UNLOGGED[1:])
-    said = notices.asked(__salt__["cmd.run_all"], health.ATTRIBUTE)
-    code, *told = notices.read(said) if said else health.SILENT
-    return told if code.startswith("archive-") else []
+    said = notices.asked(__salt__["cmd.run_all"], notices.BACKUP)
+    found = notices.read(said) if said else [notices.NO_ARCHIVER]
+    return [part for one in found if one.code.startswith("archive-") for part in (one.found, one.remedy)]
 
 
 def follow(directory: str, socket: str = SOCKET) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""What a running server takes without a restart: settings, and the upgrade of its system tables.
+"""What a running server takes without a restart: settings, the upgrade of its system tables, and a drain before its stop.
 
 A part of the module ``dbinstance``: Salt's loader joins files of one virtual name.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.database import db_client, db_pending
+from hadb_core.database import db_client, db_drain, db_pending
 from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.process import run
 
@@ -88,6 +88,34 @@ def upgrade(socket: str = SOCKET, test: bool = False) -> bool:
                 "mariadb-upgrade has run", said[-500:], "run `mariadb-upgrade --force` on this node"
             )
     return bool(before["upgrade_due"])
+
+
+@arguments.checked
+def drain(socket: str = SOCKET, test: bool = False) -> None:
+    """Prepare the server for a short stop: refuse while a long transaction runs, and flush its dirty pages.
+
+    socket
+        The server's local socket. Where no server answers there is nothing to do.
+    test
+        Dry run: only refuse.
+
+    Clients work on meanwhile. ``salt-run hadb.switchover`` calls it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbinstance.drain test=True
+    """
+    run_all = __salt__["cmd.run_all"]
+    try:
+        sessions = db_drain.long_running(run_all, socket)
+    except (CommandFailed, Refused):
+        # A server in trouble must still be movable.
+        return
+    db_drain.refuse_busy(sessions)
+    if not test:
+        db_drain.flush(run_all, socket)
 
 
 def _taken(name: str, value: str, socket: str) -> bool:

@@ -23,7 +23,7 @@ _RUNNING = pathlib.Path("/run/systemd/system")  # exists while systemd runs, sd_
 # Pacemaker gives it to each unit that it starts, until it stops it (lib/services/systemd.c).
 _OF_PACEMAKER = "50-pacemaker.conf"
 _UNITS = pathlib.Path("/etc/systemd/system")
-_APPARMOR = pathlib.Path("/sys/kernel/security/apparmor")
+_APPARMOR = db_apparmor.KERNEL
 
 
 def __virtual__() -> str:
@@ -155,13 +155,7 @@ def apparmor_facts(flavour: str) -> dict[str, Any]:
 
         salt 'db*' dbnode.apparmor_facts mysql
     """
-    name = db_apparmor.PROFILES[flavour]
-    profile = pathlib.Path(db_apparmor.DIRECTORY, name)
-    return {
-        "enabled": (_APPARMOR / "profiles").exists(),
-        "profiles": {name: files.text(profile)} if profile.is_file() else {},
-        "local": read(str(pathlib.Path(db_apparmor.DIRECTORY, "local", name))) or "",
-    }
+    return db_apparmor.facts(flavour, _APPARMOR)
 
 
 def apparmor_permit(path: str, text: str, profile: str) -> None:

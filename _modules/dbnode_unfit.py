@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from hadb_core import files
-from hadb_core.database import db_apparmor, db_client, db_config, db_fitness, db_node
+from hadb_core.database import db_client, db_config, db_fitness, db_node
 from hadb_core.errors import NotReady, Refused
 from hadb_core.process import run
 
@@ -47,7 +47,11 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
     return [
         *_config(database),
         *_account(database["user"]),
-        *_apparmor(database, document["backup"].get("directory", "")),
+        *db_fitness.confined(
+            database,
+            document["backup"].get("directory", ""),
+            __salt__["dbnode.apparmor_facts"](database["flavour"]),
+        ),
         *_port(database),
         *_running(document),
     ]
@@ -104,18 +108,6 @@ def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
             )
     except Refused as error:
         yield db_fitness.reason(error.reason, error.remedy)
-
-
-def _apparmor(database: dict[str, Any], backups: str) -> Iterator[dict[str, Any]]:
-    facts = __salt__["dbnode.apparmor_facts"](database["flavour"])
-    places = [database["socket"], database["pid_file"], database["error_log"]]
-    rules = db_apparmor.rules(database["datadir"], places, database["config_file"], backups)
-    wanted = db_apparmor.override(database["flavour"], rules, facts["profiles"], facts["local"])
-    if facts["enabled"] and wanted and wanted.text != facts["local"]:
-        yield db_fitness.reason(
-            f"AppArmor does not let the server use {database['datadir']}",
-            "run `state.apply hadb.database.apparmor` on this node",
-        )
 
 
 def _port(database: dict[str, Any]) -> Iterator[dict[str, Any]]:

@@ -16,8 +16,9 @@ from typing import Any
 import salt.utils.path
 import salt.version
 
-from hadb_core import VERSION
+from hadb_core import VERSION, files, notices
 from hadb_core.errors import HadbError, Refused
+from hadb_core.fencing import redfish
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
 from hadb_core.process import Result, run
@@ -29,6 +30,7 @@ Settings = Mapping[str, Any]
 
 # The modules that judge whether this node could take over; BMCs and links have the proofs "fencing" and "membership".
 _UNFIT = ("pacemaker", "halvm", "dbnode")
+_FITNESS = "/usr/lib/hadb/fitness"
 _FENCED = "/var/lib/hadb/fenced"
 
 
@@ -185,15 +187,17 @@ def _bmc(settings: Settings) -> dict[str, Any]:
 
 
 def _lacks_ipmitool(settings: Settings, peer: str) -> bool:
-    needed = "bmc" in settings["nodes"][peer] and settings["fencing"]["agent"] != "fence_redfish"
+    needed = "bmc" in settings["nodes"][peer] and not redfish.is_spoken(settings["fencing"])
     return needed and salt.utils.path.which("ipmitool") is None
 
 
 def _fenced(settings: Settings) -> dict[str, Any]:
-    """Return when this node has last switched the other one off; the fence agent leaves a file."""
+    """Return when this node has last switched the other one off, and how long the BMC took; the fence agent leaves a file."""
     peer = documents.peer_of(settings, socket.gethostname())
     left = pathlib.Path(f"{_FENCED}-{settings['nodes'][peer]['bmc']['address']}")
-    return {"node": peer, "at": left.stat().st_mtime if left.exists() else None}
+    if not left.exists():
+        return {"node": peer, "at": None}
+    return {"node": peer, "at": left.stat().st_mtime, "seconds": int(files.text(left).strip() or 0)}
 
 
 def _cipher_zero(settings: Settings) -> dict[str, Any]:
@@ -254,7 +258,20 @@ def _unfit(settings: Settings) -> list[dict[str, Any]]:
             found += __salt__[f"{name}.unfit"](settings)
         except Exception as error:  # one question that fails must not hide the answers to the others
             found.append({"found": f"{name}.unfit cannot tell: {error}", "remedy": "", "warning": True})
+    if all(one.get("warning") for one in found):
+        found += [one._asdict() for one in _own_word(settings)]
     return found
+
+
+def _own_word(settings: Settings) -> list[notices.Notice]:
+    """Return what a passive node's periodic checks say at this moment; the status has that from then on."""
+    if (
+        not pathlib.Path(_FITNESS).exists()
+        or pathlib.Path(settings["storage"]["filesystem"]["mount_point"]).is_mount()
+    ):
+        return []
+    _run([_FITNESS, "once"], answers=range(256), env={"OCF_RESOURCE_INSTANCE": "once"})
+    return notices.of_passive(__salt__["cmd.run_all"], socket.gethostname())
 
 
 def _backup(settings: Settings) -> dict[str, Any]:

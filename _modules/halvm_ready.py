@@ -3,7 +3,6 @@
 Changes nothing and writes nowhere; what cannot answer in time counts as what it would be in a takeover.
 """
 
-import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -82,10 +81,10 @@ def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
         "volume": _group(storage) if owned else None,
         "mount_point": {
             "foreign": "" if mounted else next((node.path for node in nodes if node.dev == there), there),
-            "link": "" if str(Path(point).resolve()) == point else str(Path(point).resolve()),
+            "link": storage_ready.link(point),
             "entries": [] if there else __salt__["hastorage.directory"](point)["entries"],
         },
-        "space": _space(["/", "/var", *([point] if mounted else [])]),
+        "space": storage_ready.space(["/", "/var", *([point] if mounted else [])]),
         "errors": int(files.read(Path(_FILESYSTEMS, volume.name, "errors_count")) or 0)
         if mounted and volume
         else 0,
@@ -139,23 +138,6 @@ def _hidden(storage: Mapping[str, Any]) -> str:
     except Refused as error:
         return str(error)
     return ""
-
-
-def _space(paths: list[str]) -> list[dict[str, Any]]:
-    found: dict[int, dict[str, Any]] = {}
-    for path in paths:
-        room = os.statvfs(path)
-        # As df(1): what is kept for root is not there for the others.
-        taken = room.f_blocks - room.f_bfree
-        found.setdefault(
-            Path(path).stat().st_dev,
-            {
-                "path": path,
-                "space": storage_ready.used(taken + room.f_bavail, room.f_bavail),
-                "inodes": storage_ready.used(room.f_files, room.f_favail),
-            },
-        )
-    return list(found.values())
 
 
 def _run(*argv: str, **how: Any) -> Any:

@@ -1,6 +1,6 @@
 """Ask and command the nodes' BMCs over IPMI 2.0 (LAN+) with ipmitool.
 
-Where ``hadb:fencing:agent`` is ``fence_redfish``, power and identity are asked over Redfish; what only IPMI has is refused.
+Where ``hadb:fencing`` says Redfish, power and identity are asked over Redfish; what only IPMI has is refused.
 
 No password is ever on a command line: it comes from the pillar and goes to ipmitool in a file
 that only root can read.
@@ -25,7 +25,7 @@ import salt.utils.path
 from hadb_core import arguments
 from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.fencing import ipmi_answers, ipmi_passwords, redfish
-from hadb_core.fencing.ipmi_refusal import LoginFailed
+from hadb_core.fencing.ipmi_refusal import PASSWORD, PRIVILEGE, SILENT, LoginFailed, cause
 from hadb_core.pillar import document
 from hadb_core.process import Result, naming_version, run
 
@@ -34,8 +34,9 @@ __virtualname__ = "ipmitool"
 # Seconds that ipmitool waits for one answer (-N) and how often it asks (-R). A BMC on its own LAN answers
 # within 0.2 s (lab) to 1 s. One that is dead is reported after 18 s.
 _PATIENCE = ("-N", "2", "-R", "3")
-# The fence agent's own, for asking whether it would get in: a dead BMC is reported after 6 s.
+# The fence agent's own, for asking whether it would get in: a quick session, then a patient one.
 _LIKE_THE_AGENT = ("-N", "1", "-R", "2")
+_AGAIN = ("-N", "6", "-R", "1")
 
 # For asking where silence is an expected answer: a request a second. By itself ipmitool goes on for 9 s; whoever has not
 # answered three requests within 3 s, and a proper login in less before and after, does not want to.
@@ -96,9 +97,13 @@ def login(
     elif password != "password":
         raise Refused(f"unknown password {password!r}", "write password, new_password or file")
     try:
-        return {"power": _login(account, _LIKE_THE_AGENT), "cause": "", "reason": "", "remedy": ""}
+        power = _login(account, _LIKE_THE_AGENT)
     except LoginFailed as error:
         return {"power": None, "cause": error.cause, "reason": error.reason, "remedy": error.remedy}
+    if "system" in account and (role := redfish.lesser_role(account)):
+        reason = f"the account '{account['username']}' has the role {role}, which may not switch the power"
+        return {"power": None, "cause": PRIVILEGE, "reason": reason, "remedy": "give it the role Operator in the BMC"}
+    return {"power": power, "cause": "", "reason": "", "remedy": ""}
 
 
 @arguments.checked
@@ -365,6 +370,9 @@ def _login(account: dict[str, str], patience: tuple[str, ...] = _PATIENCE) -> st
     except CommandFailed as error:
         if error.code == _NOT_INSTALLED:
             raise
+        # A slow login looks like a wrong password, or like silence.
+        if patience != _AGAIN and cause(error.err) in (PASSWORD, SILENT):
+            return _login(account, _AGAIN)
         raise LoginFailed(error, account) from None
 
 
@@ -374,7 +382,7 @@ def _account(address: str) -> dict[str, str]:
     settings = __salt__["hadb.document"]()
     for name, node in settings["nodes"].items():
         if node.get("bmc", {}).get("address") == address:
-            over_redfish = settings["fencing"].get("agent") == "fence_redfish"
+            over_redfish = redfish.is_spoken(settings["fencing"])
             return {
                 **({"system": node["bmc"]["system"]} if over_redfish else {}),
                 "node": name,

@@ -6,11 +6,12 @@ checks the names that it is given, waits until the cluster has settled, and tell
 
 import time
 
-from hadb_core import arguments
+from hadb_core import arguments, files, journal
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
 from hadb_core.pacemaker.cib_group import GROUP
 from hadb_core.process import run
+from hadb_core.resources import SERVER
 
 __virtualname__ = "pacemaker"
 
@@ -22,6 +23,8 @@ _PAUSE = 1
 _MOVE = 300
 # Seconds for an off and an on of a slow BMC, with Pacemaker's own repetitions.
 _FENCE = 600
+# ocf:hadb:server leaves it.
+_KILLED = f"/run/hadb/agents/{SERVER}.killed"
 
 
 def __virtual__():
@@ -197,7 +200,7 @@ def cleanup(resource=None, timeout=120, test=False):
 
 
 @arguments.checked
-def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False):
+def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False, by="pacemaker.move"):
     """
     Move a resource to another node and leave no constraint behind.
 
@@ -211,10 +214,13 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False):
         Move also where ``takeover`` says that the node could not run it.
     test
         Dry run: only say what would be done.
+    by
+        The command that ``hadb.history`` is to name.
 
     Returns what ``settled`` returns; where the resource is not on the node afterwards (it went back, or the
     time was too short), that is lacking. Refuses when an operator's own preference or ban would be lifted
     by it, and, before anything stops, when the node could not run it. A resource that is there already is not moved.
+    ``killed`` is added where this node's server did not stop in time.
 
     CLI Example:
 
@@ -232,7 +238,8 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False):
     if test:
         return {"would": f"move {resource} to {node}"}
     # A preference that this node does not live to lift would take the database back to a node that fails, as soon as that returns.
-    limit = f"--lifetime=PT{timeout}S"
+    limit, killed = f"--lifetime=PT{timeout}S", files.changed(_KILLED)
+    journal.note(by, f"{resource} moves to {node}")
     try:
         _run(["crm_resource", "--move", "--resource", resource, "--node", node, limit])
         answer = settled(timeout)
@@ -241,6 +248,8 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False):
         # node's: without it every ban of the resource would be lifted, also an operator's.
         _run(["crm_resource", "--clear", "--resource", resource, "--node", node])
     lacking = answer["lacking"] + _elsewhere(objects, resource, node)
+    if files.changed(_KILLED) != killed:
+        answer["killed"] = True
     return {**answer, "settled": not lacking, "lacking": lacking}
 
 
@@ -364,7 +373,7 @@ def clear(resource, node=None, timeout=120, test=False):
 
 
 @arguments.checked
-def fence(node, confirm, test=False):
+def fence(node, confirm, test=False, by="pacemaker.fence"):
     """
     Fence a node: its power is cut, now.
 
@@ -374,6 +383,8 @@ def fence(node, confirm, test=False):
         The node's name again. Anything else refuses.
     test
         Dry run: only say what would be done.
+    by
+        The command that ``hadb.history`` is to name.
 
     Returns the newest entry of the fencing history, as a list. Waits until fencing has ended, 600 s at most;
     raises an error when it failed.
@@ -388,6 +399,7 @@ def fence(node, confirm, test=False):
         raise Refused(f"{node} is not fenced without a confirmation", f"call it with confirm={node}")
     if test:
         return {"would": f"fence {node}"}
+    journal.note(by, f"{node} is fenced")
     _run(["stonith_admin", "--reboot", node], timeout=_FENCE)
     return _status()["fencing_history"][:1]
 

@@ -13,8 +13,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import notices
-from hadb_core.backup import health, settings
 from hadb_core.errors import HadbError
 from hadb_core.orch import takeover as summary
 from hadb_core.pacemaker import (
@@ -22,11 +20,10 @@ from hadb_core.pacemaker import (
     cib_change,
     cib_merge,
     cib_plan,
-    cib_simulation,
+    forecast,
     standstill,
     takeover_obstacles,
 )
-from hadb_core.pacemaker.cib_facts import secrets
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, GROUP, SERVER
 
@@ -36,8 +33,6 @@ __salt__: Mapping[str, Any]
 # Where Pacemaker saves the CIB, which it does within a second of a change.
 _SAVED = Path(CIB_FILE)
 _LOOKS = 6
-# /usr/lib/hadb/fitness writes them on each node.
-ATTRIBUTE, SERVICE = "hadb-fitness", "hadb-service"
 _PAUSE = 0.3
 
 
@@ -56,8 +51,8 @@ def takeover(node: str | None = None, resource: str = GROUP) -> dict[str, Any]:
 
     Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its
     server counts too (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere),
-    ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``found`` and ``remedy``, the command
-    that mends it. ``findings`` has the same of the active node: what is wrong with the service or its backups.
+    ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``code``, ``found`` and ``remedy``, the command
+    that mends it. ``findings`` has the same of the active node, with a ``severity``: what is wrong with the service or its backups.
     Raises an error when that cannot be told: no cluster here, or no such resource.
 
     CLI Example:
@@ -66,31 +61,7 @@ def takeover(node: str | None = None, resource: str = GROUP) -> dict[str, Any]:
 
         salt db1 pacemaker.takeover
     """
-    found = _foreseen(node, resource)
-    if found["node"] != found["active"] and resource == GROUP:
-        told = takeover_obstacles.of_itself(_told_by(found["node"]))
-        found["obstacles"] += [one._asdict() for one in told]
-    findings = _of_active(found["active"]) if found["active"] and resource == GROUP else []
-    return {**found, "ready": not found["obstacles"], "findings": findings}
-
-
-def _foreseen(node: str | None, resource: str) -> dict[str, Any]:
-    """Return what Pacemaker itself foresees, as :func:`takeover` does."""
-    state = __salt__["pacemaker.status"]()
-    if not state["running"]:
-        raise HadbError(f"cannot tell whether a takeover is possible: {state['reason']}")
-    cib = _cib()
-    objects = cib_plan.snapshot(cib)
-    cib_change.refuse_unknown(objects, resource)
-    names = [name for name in cib_change.members(objects, resource) if name in state["resources"]]
-    active = next((where for name in names if (where := state["resources"][name]["node"])), "")
-    if node is None:
-        node = next((name for name in sorted(state["nodes"]) if name != active), "")
-    moving = [name for name in names if state["resources"][name]["node"] != node]
-    planned = _simulated(cib_change.lost(cib, active) if active and active != node else cib)
-    left = takeover_obstacles.left_behind(planned, moving, node)
-    found = takeover_obstacles.obstacles(cib, state, left, resource, node)
-    return {"active": active, "node": node, "left": left, "obstacles": [one._asdict() for one in found]}
+    return forecast.takeover(__salt__["cmd.run_all"], __salt__["pacemaker.status"](), node, resource)
 
 
 def headline() -> str:
@@ -142,7 +113,7 @@ def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
     ):
         return []
     # What the node tells of itself, the other functions find out more exactly.
-    found = _foreseen(me, GROUP)
+    found = forecast.of_pacemaker(__salt__["cmd.run_all"], state, me, GROUP)
     reasons = (
         [{**one, "warning": False} for one in found["obstacles"]] if found["active"] not in ("", me) else []
     )
@@ -185,28 +156,8 @@ def _saved_version() -> tuple[int, int]:
     return cib_merge.version(cib_merge.parse(_SAVED.read_text(encoding="utf-8"), str(_SAVED)))[:2]
 
 
-def _told_by(node: str, attribute: str = ATTRIBUTE) -> str:
-    return notices.asked(__salt__["cmd.run_all"], attribute, node)
-
-
-def _of_active(node: str) -> list[dict[str, str]]:
-    """Return what the active node finds wrong with the service and its backups."""
-    told = [_told_by(node, SERVICE)]
-    if settings.read().directory:
-        told.append(_told_by(node, health.ATTRIBUTE) or notices.written(*health.SILENT))
-    found = (notices.read(one) for one in told if one not in ("", health.WELL))
-    return [dict(zip(("code", "found", "remedy"), one, strict=True)) for one in found]
-
-
 def _cib() -> ET.Element:
-    return cib_merge.parse(_run(["cibadmin", "--query"]).out)
-
-
-def _simulated(cib: ET.Element) -> tuple[cib_simulation.Action, ...]:
-    ask = ["crm_simulate", "--simulate", "--xml-pipe", "--output-as=xml"]
-    return cib_simulation.actions(
-        _run(ask, stdin=ET.tostring(cib, encoding="unicode"), hide=secrets(cib)).out
-    )
+    return forecast.cib(__salt__["cmd.run_all"])
 
 
 def _run(argv: list[str], **how: Any) -> Any:

@@ -183,7 +183,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     facts = master["hadb_master.facts"](
         # The clocks first: what is asked before takes longer on one node than on the other.
         sorted(
-            {topic for topics in proofs.TOPICS.values() for topic in topics},
+            {"takeover", *(topic for topics in proofs.TOPICS.values() for topic in topics)},
             key=lambda one: (one != "system", one),
         )
     )
@@ -194,6 +194,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
             dict.fromkeys(proofs.TOPICS, "not proven: both nodes have to answer") | {"nodes": report(away)}
         )
     findings = {proof: proofs.prove(proof, settings, facts) for proof in proofs.TOPICS}
+    findings["clients"] += takeover.of_service(facts, "down")
     result = {proof: report(found) if found else "proven" for proof, found in findings.items()}
     warnings = takeover.warnings(facts)
     if warnings:

@@ -7,6 +7,7 @@ from typing import Any
 import hadb_salt
 from hadb_core import resources
 from hadb_core.errors import HadbError
+from hadb_core.orch import rehearsal
 from hadb_pair import BOOTED, Pair, Silent, say
 
 __virtualname__ = "hadb"
@@ -33,7 +34,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
 
     First the node without the database, which costs clients nothing; then, when that one is back and could take over, the other one.
     The database stays where it went. Refuses before anything happens when the other node could not take over now. Interrupted, it
-    leaves a cluster that looks after itself.
+    leaves a cluster that looks after itself. ``warnings`` names a BMC that is too slow for ``hadb:fencing:delay``.
 
     CLI Example:
 
@@ -53,7 +54,10 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return proofs
+    measured = {node: pair.do("hadb.facts", ["fenced"], through=node) for node in (first, second)}
+    slow = rehearsal.too_slow(measured, pair.settings["fencing"]["delay"])
     return {
+        **({"warnings": slow} if slow else {}),
         "result": f"both nodes lost their power and are back, all proofs hold; {first} has the database",
         "outage": outages,
     }
@@ -64,7 +68,7 @@ def _lost(pair: Pair, node: str) -> str:
     survivor = pair.other(node)
 
     def fail() -> None:
-        pair.do("pacemaker.fence", node, confirm=node, through=survivor)
+        pair.do("pacemaker.fence", node, confirm=node, by="hadb.drill", through=survivor)
         pair.do("pacemaker.settled", _SERVED, [resources.SERVER], through=survivor)
 
     say(f"{survivor} switches {node} off by its BMC ...")

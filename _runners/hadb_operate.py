@@ -30,14 +30,14 @@ def switchover(
     to
         The node that is to have it; default: the one that does not.
     force
-        Move it also where that node could not run it, as far as hadb knows.
+        Move it also where that node could not run it, as far as hadb knows, or a long transaction runs.
     test
         Only say what would be done.
     cluster
         Which one, where the master looks after several and no node was named: its ``cluster_name``, or one of its minions.
 
-    Refuses before anything stops when the node could not run the database, or while ``hadb.orch`` is under way. No
-    ban and no preference is left behind. The exit code is 1 when the database is not there afterwards.
+    Refuses before anything stops when the node could not run the database, a long transaction would have to be rolled back,
+    or ``hadb.orch`` is under way. Dirty pages are flushed while clients still work. No ban and no preference is left behind. The exit code is 1 when the database is not there afterwards.
 
     CLI Example:
 
@@ -52,10 +52,12 @@ def switchover(
     if not force:
         pair.refuse_unable(to)
     if test:
+        if not force:
+            pair.drain(test=True)
         return {
             "result": f"{to} can take over; the database would move there from {pair.active or 'no node'}"
         }
-    return {"result": f"{to} has the database", **pair.move(to, force)}
+    return {"result": f"{to} has the database", **pair.move(to, "hadb.switchover", force)}
 
 
 @_told
@@ -154,7 +156,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
         return {"result": "everything is in force", "online": settled["done"]}
     to = pair.passive
     pair.refuse_unable(to)
-    moved = pair.move(to, force=False)
+    moved = pair.move(to, "hadb.pending")
     left = _settings(pair, "dbinstance.pending")
     if left:
         raise HadbError(
@@ -165,7 +167,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
 
 def _empty(pair: Pair, node: str) -> dict[str, Any]:
     """Put a node into standby; where it has the database, that moves first, and the outage is returned."""
-    moved = pair.move(pair.other(node), force=False) if node == pair.active else {}
+    moved = pair.move(pair.other(node), "hadb.maintain") if node == pair.active else {}
     pair.do("pacemaker.standby", node)
     return moved
 

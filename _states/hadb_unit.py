@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from hadb_core.process import run
+
 __virtualname__ = "hadb_unit"
 
 
@@ -44,6 +46,23 @@ def running(name: str) -> dict[str, Any]:
         # A unit that this one triggers may have been removed and written again; Salt only looks at this one.
         __salt__["service.systemctl_reload"]()
     return _service("running", name, enable=True)
+
+
+def told(name: str) -> dict[str, Any]:
+    """Have a unit read its configuration again (SIGHUP), if it runs; for use with ``onchanges``.
+
+    name
+        The unit. Not every one that takes the signal has a reload.
+
+    .. code-block:: yaml
+
+        systemd-logind:
+          hadb_unit.told: []
+    """
+    if not __opts__["test"]:
+        # One that does not run reads it at its start.
+        run(__salt__["cmd.run_all"], ["systemctl", "kill", "--signal=HUP", name], answers=range(256))
+    return _well(name, f"{name} reads its configuration again")
 
 
 def mod_watch(name: str, sfun: str = "running", __reqs__: Any = None) -> dict[str, Any]:

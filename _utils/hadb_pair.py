@@ -106,26 +106,49 @@ class Pair:
     def refuse_unable(self, node: str) -> None:
         """Raise Refused with the reasons why a node could not run the database."""
         foreseen = self._seen["takeover"]
-        if node == foreseen["node"] and not foreseen["ready"]:
+        if node != foreseen["node"]:
+            return
+        if reasons := foreseen["obstacles"] or self._unfit(node):
             raise Refused(
                 f"{node} cannot take over, so nothing was moved: "
-                + "; ".join(one["found"] for one in foreseen["obstacles"]),
-                ", ".join(one["remedy"] for one in foreseen["obstacles"]),
+                + "; ".join(one["found"] for one in reasons),
+                ", ".join(one["remedy"] for one in reasons),
             )
 
-    def move(self, to: str, force: bool) -> dict[str, Any]:
-        """Move the database and return ``{"outage": "7.4 s"}``. Raises HadbError when it is not there afterwards."""
-        say(f"{to} can take over. Moving the database there ...")
-        outage = self.outage(functools.partial(self._carry, to, force))
-        self.active, self.passive = to, self.other(to)
-        return {"outage": outage}
+    def _unfit(self, node: str) -> list[dict[str, Any]]:
+        """Return what ``hadb.verify`` has against a node at this moment; the cluster knows it some seconds later."""
+        told = self.do("hadb.facts", ["unfit"], through=node).get("unfit", []) if node in self._facts else []
+        return [] if is_error(told) else [one for one in told if not one.get("warning")]
 
-    def _carry(self, to: str, force: bool) -> None:
+    def drain(self, test: bool = False) -> None:
+        """Prepare the server for its stop. Raises HadbError while a long transaction runs."""
+        if self.active in self._facts:
+            self.do("dbinstance.drain", self.settings["database"]["socket"], test=test, through=self.active)
+
+    def move(self, to: str, by: str, force: bool = False) -> dict[str, Any]:
+        """Move the database and return ``{"outage": "7.4 s"}``. Raises HadbError when it is not there afterwards.
+
+        by
+            The command that ``hadb.history`` is to name.
+        """
+        if not force:
+            self.drain()
+        say(f"{to} can take over. Moving the database there ...")
+        done: dict[str, Any] = {}
+        outage = self.outage(lambda: done.update(self._carry(to, by, force)))
+        self.active, self.passive = to, self.other(to)
+        killed = (
+            f"the server on {self.passive} did not stop in time and was killed; {to} has recovered from that. "
+            "Its error log says what it was at; hadb:pacemaker:operations:server:stop:timeout gives it more time"
+        )
+        return {"outage": outage, **({"warning": killed} if done.get("killed") else {})}
+
+    def _carry(self, to: str, by: str, force: bool) -> dict[str, Any]:
         # Through the node that loses the database: should the other one die meanwhile, the preference is lifted, which would
         # take the database there again as soon as it returns.
         through = self.other(to) if self.other(to) in self._facts else to
         try:
-            self.do("pacemaker.move", to, force=force, through=through)
+            return dict(self.do("pacemaker.move", to, force=force, by=by, through=through))
         except Silent:
             # It may have died itself before that; the preference ends after minutes in any case.
             with contextlib.suppress(HadbError):

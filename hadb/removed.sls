@@ -24,7 +24,7 @@ hadb {{ unit }} does not start at boot any more:
   service.disabled:
     - name: {{ unit }}
 {% endfor %}
-{% for unit in ("hadb-fitness.service", "hadb-backup.timer", "hadb-log.path", "hadb-log.service") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
+{% for unit in ("hadb-fitness.service", "hadb-monitor.service", "hadb-backup.timer", "hadb-log.path", "hadb-log.service") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
 hadb leaves no running {{ unit }}:
   service.dead:
     - name: {{ unit }}
@@ -42,7 +42,7 @@ hadb leaves {{ unit }} to its package:
     "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",
-    "/etc/systemd/system/hadb-log.service", "/var/lib/hadb", "/run/hadb",
+    "/etc/systemd/system/hadb-log.service", "/etc/systemd/system/hadb-monitor.service", "/etc/systemd/logind.conf.d/hadb.conf", "/var/lib/hadb", "/run/hadb",
     "/var/lib/prometheus/node-exporter/hadb.prom", "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}
 hadb leaves no {{ path }}:
   file.absent:

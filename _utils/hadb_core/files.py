@@ -78,6 +78,14 @@ def end(path: str | Path, size: int) -> str:
         return ""
 
 
+def changed(path: str | Path) -> int:
+    """Return when a file was last changed, in nanoseconds; 0 where there is none."""
+    try:
+        return Path(path).stat().st_mtime_ns
+    except FileNotFoundError:
+        return 0
+
+
 def sizes(folder: str | Path) -> Iterator[int]:
     """Yield how many bytes each file below a directory takes on its disk. What goes meanwhile is left out."""
     for place, _, names in os.walk(folder):

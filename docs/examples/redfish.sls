@@ -28,4 +28,4 @@ hadb:
   vips:
     nova: {address: 10.20.0.50, prefix_length: 24, interface: eth0}
   fencing:
-    agent: fence_redfish
+    protocol: redfish

@@ -10,6 +10,22 @@ groups:
           summary: The database runs on neither node, says {{ $labels.instance }}
           remedy: salt-run hadb.status
 
+      - alert: DatabaseNotServing
+        expr: max by (job) (hadb_serving) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No node serves the database's clients
+          remedy: salt-run hadb.status
+
+      - alert: DatabaseServiceFault
+        expr: hadb_service_ok == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a fault of its LUNs, client network or server"
+          remedy: salt-run hadb.status
+
       - alert: DatabaseCannotMove
         expr: hadb_fit == 0
         for: 5m

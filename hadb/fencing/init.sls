@@ -4,3 +4,4 @@ include:
   - hadb.fencing.agent
   - hadb.fencing.wrapper
   - hadb.fencing.passwords
+  - hadb.fencing.power_key

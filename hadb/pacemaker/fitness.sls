@@ -16,8 +16,6 @@ hadb check of this node knows what to look at:
     "luns": hadb.storage.luns | rejectattr("retire", "true") | map(attribute="wwid") | join(" "),
     "volume": hadb.storage.vg ~ "/" ~ hadb.storage.lv,
     "mount_point": hadb.storage.filesystem.mount_point,
-    "datadir": hadb.database.datadir,
-    "pid_file": hadb.database.pid_file,
     "binary": hadb.database.binary,
     "config": hadb.database.config_file,
     "question": "--validate-config" if hadb.database.flavour == "mysql" else "--help --verbose",

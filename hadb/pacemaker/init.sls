@@ -4,4 +4,5 @@ include:
   - hadb.pacemaker.boot_order
   - hadb.pacemaker.service
   - hadb.pacemaker.fitness
+  - hadb.pacemaker.monitor
   - hadb.pacemaker.status

@@ -4,6 +4,7 @@
     + hadb.packages["database_" ~ hadb.database.flavour] %}
 {% if hadb.fencing.reservations %}{% set wanted = wanted + hadb.packages.reservations %}{% endif %}
 {% if hadb.fencing.agent == "fence_redfish" %}{% set wanted = wanted + hadb.packages.fencing_redfish %}{% endif %}
+{% if hadb.fencing.get("protocol") == "redfish" %}{% set wanted = wanted + hadb.packages.fencing_curl %}{% endif %}
 {% if hadb.heartbeat.mode == "bond" %}{% set wanted = wanted + hadb.packages.bond %}{% endif %}
 {% if hadb.backup.directory is defined and hadb.database.flavour == "mariadb" %}{% set wanted = wanted + hadb.packages.backup %}{% endif %}
 include:

@@ -21,10 +21,12 @@ storage:
   vg: db-vg
   lv: db-vol
   lv_size: 100%FREE
+  max_pause: 120              # s that the array may pause; no_path_retry and the operations below follow it
+  failover_after: 25          # s without its LUNs after which a node leaves the database to a peer that has them
   multipath:
     manage: true
     polling_interval: 5       # s, multipath.conf(5); a path is checked this often at first; one that works up to four times less often
-    no_path_retry: 2          # polling intervals without any path until I/O fails; never queue for ever
+    no_path_retry: 26         # polling intervals without any path until I/O fails; never queue for ever
     fast_io_fail_tmo: 5       # s until I/O on a lost path is tried on another one
     extra_wwids: []           # further LUNs that keep a map, such as a root disk on the SAN
   lvm:
@@ -59,6 +61,7 @@ database:
     innodb_buffer_pool_size: 128M
     innodb_log_file_size: 96M
     innodb_max_dirty_pages_pct_lwm: 1  # MariaDB keeps what it changed in memory otherwise, and a takeover has to do it all again
+    innodb_buffer_pool_dump_pct: 100   # hadb-monitor saves the list of hot pages; a failover loads them again
   presets: [openstack_nova]
   databases: {}
   accounts: {}
@@ -67,11 +70,12 @@ backup:                       # of the database, every night; none without `dire
   keep: 7
 fencing:
   agent: fence_hadb           # or fence_ipmilan, fence_redfish; docs/decisions/0061
+  protocol: ipmi              # or redfish; what fence_hadb speaks
   action: reboot              # reboot: the fenced node comes back by itself; off: it stays off
   cipher: 17
   privlvl: operator
   monitor_interval: 60        # s
-  delay: 5                    # s head start of the node with the database; fence_ipmilan: priority-fencing-delay
+  delay: 20                   # s head start of the node with the database; more than a BMC needs to cut the power
   reservations: false         # SCSI-3 persistent reservations, second fencing level; docs/decisions/0065
 pacemaker:
   agents: hadb                # or stock: those of the package resource-agents; docs/decisions/0060
@@ -82,22 +86,23 @@ pacemaker:
   properties:                 # further cluster properties, checked by name and value
     load-threshold: 0%        # a takeover is not slowed down because nodes are busy: docs/decisions/0063
     node-action-limit: 16
+    stonith-max-attempts: 1000  # after 10, Pacemaker's own, a BMC that has restarted is not asked for minutes
     transition-delay: 100ms   # it would wait for a whole second otherwise: docs/decisions/0063
   operations:                 # s; docs/decisions/0022 gives the reasons
     lvm:
       start: {timeout: 90}
-      stop: {timeout: 90, on_fail: fence}
-      monitor: {interval: 30, timeout: 90, depth: 10, on_fail: fence}
+      stop: {timeout: 210, on_fail: fence}
+      monitor: {interval: 30, timeout: 210, depth: 10, on_fail: fence}
     fs:
-      start: {timeout: 120}
-      stop: {timeout: 60, on_fail: fence}
-      monitor: {interval: 5, timeout: 60, depth: 20, on_fail: fence}
+      start: {timeout: 240}
+      stop: {timeout: 180, on_fail: fence}
+      monitor: {interval: 5, timeout: 300, depth: 20, on_fail: fence}
     vip:
       start: {timeout: 60}
       stop: {timeout: 60}
       monitor: {interval: 5, timeout: 60}
     server:
       start: {timeout: 300}
-      stop: {timeout: 120}
-      monitor: {interval: 5, timeout: 60, depth: 10}
+      stop: {timeout: 240}
+      monitor: {interval: 5, timeout: 180, depth: 10}
   allow_restart: false        # may a run apply a CIB change that restarts or moves the database?

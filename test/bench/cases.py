@@ -50,7 +50,7 @@ CASES = (
     Case("frozen", "frozen node, BMC 2 s", 60, 65, ratio=0.45, above=6.0, above_aim=5.0, floor=("recovery",)),
     Case("cables", "both heartbeat cables cut", 60, 65, ratio=0.45),
     # The baseline looks at the filesystem once a minute.
-    Case("storage", "storage lost on the active", 120, 120, ratio=0.50),
+    Case("storage", "storage lost on the active", 120, 120, total=45.0),
 )  # fmt: skip
 BY_ID = {case.id: case for case in CASES}
 

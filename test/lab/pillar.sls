@@ -26,4 +26,3 @@ hadb:
     glance: {address: 10.20.0.51, prefix_length: 24, interface: vec0}
   fencing:
     cipher: 3                   # ipmi_sim knows no suite 17
-    delay: 10                   # a quiet lab needs 3 s from the loss of the other node to its power; two busy cores more

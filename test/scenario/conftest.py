@@ -23,7 +23,7 @@ from scenario.verdict.verdicts import verdict  # noqa: E402
 
 # `make faults` names them, `make scenario` does not.
 collect_ignore = [
-    "test_adopt.py", "test_backup.py", "test_clusters.py", "test_devices.py", "test_discover.py", "test_functions.py", "test_growth.py", "test_kitchen.py", "test_monitoring.py", "test_package.py", "test_predictions.py", "test_reactor.py", "test_security.py", "test_sites.py", "test_upgrade.py", "test_why.py",
+    "test_adopt.py", "test_backup.py", "test_clusters.py", "test_devices.py", "test_discover.py", "test_functions.py", "test_growth.py", "test_kitchen.py", "test_monitoring.py", "test_nova.py", "test_package.py", "test_predictions.py", "test_reactor.py", "test_security.py", "test_sites.py", "test_upgrade.py", "test_why.py",
 ]  # fmt: skip
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from hadblab.errors import LabError
 from scenario import results
 from scenario.client.client_log import ClientLog
+from scenario.client.pool import Pool
 from scenario.client.writer import Writer
 from scenario.formula import pillars, settings
 from scenario.lab import Lab
@@ -36,12 +37,15 @@ from scenario.verdict.events import Power
 from scenario.verdict.sample import Sample
 from scenario.verdict.sampler import Sampler
 from scenario.verdict.status import Status
+from scenario.verdict.status_watch import StatusWatch
 
 # Seconds. Nothing that leaves the database where it is may cost a client more than a moment; two busy cores.
 NO_OUTAGE = 5.0
 FAILOVER = 90.0
 # Both nodes boot from nothing.
 COLD_START = 240.0
+# The active node alone has lost the array or the client network, and its peer has not.
+CUT_OFF = 45.0
 # A path that was gone for a moment may be looked at only now: multipathd does so every 5 to 20 s, and then sees it return.
 _PATHS_SECONDS = 45.0
 
@@ -126,20 +130,25 @@ def _play(lab: Lab, scenario: Scenario, build: Path, ask: Callable[[float], None
     writer = Writer(lab, scenario.name, directory)
     facts = {"mount": lab.mount, "volume": lab.volume, "addresses": lab.addresses}
     sampler = Sampler(lab.run, lab.nodes, facts, lab.ways)
-    stage = Stage(lab, writer, before, sampler)
+    stage, pool, watch = Stage(lab, writer, before, sampler), Pool(writer), StatusWatch(writer)
+    steps = (pool.start, sampler.start, writer.start, pool.wait_settled, watch.start, lambda: scenario.act(stage))
     with Journals(lab.run, {**dict.fromkeys(lab.nodes, EVERYTHING), lab.array: KERNEL}, lab.ways) as said:
         try:
             findings = [
-                *_faults_of(lambda: (said.wait_open(), sampler.start(), writer.start(), scenario.act(stage))),
+                *_faults_of(lambda: tuple(step() for step in (said.wait_open, *steps))),
                 *_faults_of(lambda: heal(lab)),
                 *_faults_of(lambda: wait_whole(lab, scenario.whole)),
                 *_faults_of(lambda: stage.wait_served(time.monotonic())),
+                *_faults_of(pool.hanging),
             ]
         finally:
+            pool.stop()
+            told = watch.stop()
             end = writer.stop()
             seen = sampler.stop()
             lab.look_over("")
         findings += _faults_of(lambda: _judge(stage, scenario, began, end, seen))
+        findings += _faults_of(lambda: invariants.status_true(writer.read(), told))
     result = _result(stage, scenario, findings, began, end, len(seen))
     kept = Kept(directory, began, wall, end, seen, said, sampler.deliveries())
     head = Head(scenario.words, stage.active, stage.passive, before.dc, result)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 
 import pytest
 
+from hadblab.errors import LabError
 from scenario.at_once import of_each
+from scenario.faults.faults_serving import update_concurrently
 from scenario.formula import released
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
@@ -26,11 +29,11 @@ echo "boot $(cat /proc/sys/kernel/random/boot_id)"
 """
 
 
-@pytest.fixture(scope="module")
-def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The formula of the release before."""
+@pytest.fixture(scope="module", params=released.COMMITS)
+def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The formula of an earlier release."""
     try:
-        return released.unpack(tmp_path_factory.mktemp("released"))
+        return released.unpack(tmp_path_factory.mktemp(request.param, numbered=False), request.param)
     except released.NotThereError as error:
         pytest.skip(str(error))
 
@@ -43,9 +46,8 @@ def test_cluster_of_the_release_before_is_taken_over(
     with released.in_place(release):
         build(blank)
         wait_whole(blank)
-    result = play(
-        blank, Scenario("upgrade and back", partial(_upgrade_and_back, release=release), budget=NO_OUTAGE)
-    )
+    act = partial(_upgrade_and_back, release=release)
+    result = play(blank, Scenario(f"upgrade from {release.name} and back", act, budget=NO_OUTAGE))
     record(result)
     assert not result.findings, "\n" + "\n".join(result.findings)
 
@@ -61,9 +63,20 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
     )
     assert (told["result"], told["changed"]) == ("ok", []), told
+    stage.wait_told("OK: ")
+    with pytest.raises(LabError, match="ERROR 1020") if _has_snapshots(stage) else nullcontext():
+        update_concurrently(stage)
+    online = lab.runner("pending", "apply=True")
+    assert "outage" not in online and "innodb_buffer_pool_dump_pct" in online["online"], online
+    update_concurrently(stage)
     with released.in_place(release):
         build(lab)
     assert _processes(lab) == running, "something was restarted on the way back"
+
+
+def _has_snapshots(stage: Stage) -> bool:
+    ask = "mariadb --execute \"SHOW VARIABLES LIKE 'innodb_snapshot_isolation'\""
+    return stage.lab.ask(stage.active, ask).stdout.split()[-1:] == ["ON"]
 
 
 def _processes(lab: Lab) -> dict[str, str]:

@@ -13,6 +13,9 @@ tests:
       - {series: 'ha_cluster_pacemaker_fail_count{instance="db1",node="db1",resource="db-server"}', values: '0x40'}
       - {series: 'ha_cluster_corosync_ring_errors{instance="db1"}', values: '0x40'}
       - {series: 'hadb_fit{instance="db1"}', values: '1x40'}
+      - {series: 'hadb_serving{instance="db1"}', values: '1x40'}
+      - {series: 'hadb_serving{instance="db2"}', values: '0x40'}
+      - {series: 'hadb_service_ok{instance="db1"}', values: '1x40'}
       - {series: 'hadb_database_here{instance="db1"}', values: '1x40'}
       - {series: 'hadb_paths_failed{instance="db1"}', values: '0x40'}
       - {series: 'node_filesystem_avail_bytes{instance="db1",mountpoint="/dbmnt"}', values: '50x40'}
@@ -36,6 +39,8 @@ tests:
       - {series: 'ha_cluster_pacemaker_location_constraints{instance="db1",constraint="cli-ban-db-on-db2",node="db2",resource="db"}', values: '-1000000x600'}
       - {series: 'ha_cluster_corosync_ring_errors{instance="db1"}', values: '1x600'}
       - {series: 'hadb_fit{instance="db2"}', values: '0x600'}
+      - {series: 'hadb_serving{instance="db1"}', values: '0x600'}
+      - {series: 'hadb_service_ok{instance="db1"}', values: '0x600'}
       - {series: 'hadb_database_here{instance="db1"}', values: '1x600'}
       - {series: 'hadb_paths_failed{instance="db1"}', values: '2x600'}
       - {series: 'node_filesystem_avail_bytes{instance="db1",mountpoint="/dbmnt"}', values: '5x600'}
@@ -53,6 +58,8 @@ tests:
           - {labels: '{alertname="DatabaseBackupLate"}', value: 1}
           - {labels: '{alertname="DatabaseCannotMove"}', value: 1}
           - {labels: '{alertname="DatabaseDown"}', value: 1}
+          - {labels: '{alertname="DatabaseNotServing"}', value: 1}
+          - {labels: '{alertname="DatabaseServiceFault"}', value: 1}
           - {labels: '{alertname="DatabaseFencingFails"}', value: 1}
           - {labels: '{alertname="DatabaseHeartbeatLost"}', value: 1}
           - {labels: '{alertname="DatabaseMayNotMove"}', value: 1}

@@ -90,11 +90,13 @@ class Guard(threading.Thread):
 
     address, behind
         Where it listens, and where the BMC is.
+    late
+        Seconds that the answer to a login (RAKP 2) is held back.
     """
 
     def __init__(self, address: str, behind: str) -> None:
         super().__init__(daemon=True)
-        self.swallowed, self.deaf = 0, False
+        self.swallowed, self.deaf, self.late = 0, False, 0.0
         self._front = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._front.bind((address, 623))
         self._back = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -105,7 +107,9 @@ class Guard(threading.Thread):
         while True:
             for ready in select.select([self._front, self._back], [], [])[0]:
                 if ready is self._back:
-                    self._front.sendto(self._back.recv(4096), client)
+                    answer = self._back.recv(4096)
+                    wait = self.late if answer[4] == 6 and answer[5] & 0x3F == 0x13 else 0
+                    threading.Timer(wait, self._front.sendto, (answer, client)).start()
                     continue
                 packet, client = self._front.recvfrom(4096)
                 # IPMI 2.0, 13.6 and 13.17: byte 5 is the payload type, 0x10 an open-session request, whose

@@ -335,3 +335,22 @@ def test_directories_of_socket_pid_file_and_log_are_made(db: Database) -> None:
     db.parameters["log"] = "/run/logs/error.log"
     db.started()
     assert {(db.run / name).stat().st_uid for name in ("mysqld", "logs")} == {db.node.uid}
+
+
+def test_a_server_that_waits_for_its_disk_has_the_monitors_whole_time(db: Database) -> None:
+    """The disk is played by a writer that does not end; when it does, the server answers."""
+    pid = db.started()
+    kill(pid, signal.SIGSTOP)
+    writer = db.run / "bin/dd"
+    writer.write_text("#!/bin/sh\nexec /bin/sleep 60\n")
+    writer.chmod(0o755)
+    assert "it waits for its disk" in db.act("monitor", depth=10, timeout=14_000).stderr
+    writer.write_text(f"#!/bin/sh\necho >>/run/writes\n[ $(wc -l </run/writes) -lt 3 ] || kill -CONT {pid}\nexec /bin/sleep 60\n")
+    assert db.does("monitor", depth=10, timeout=120_000) == SUCCESS
+
+
+def test_temporary_files_are_not_in_memory(db: Database) -> None:
+    (db.run / "mounts").write_text("/dev/a / ext4 rw 0 0\ntmpfs /tmp tmpfs rw 0 0\n")
+    db.environment["HADB_MOUNTS"] = "/run/mounts"
+    db.started()
+    assert db.node.sql("SELECT @@tmpdir") == "/var/tmp"

@@ -13,9 +13,11 @@ from pathlib import Path
 import chroots
 import cib_chroot
 import pytest
-from bmc_simulator import PASSWORD, USER, simulator
+from bmc_simulator import PASSWORD, USER, Guard, simulator
 from fence_agent import ADDRESS, Agent, result
+from scenario.wait import until
 
+from hadb_core import files
 from support import ROOT
 
 pytestmark = [
@@ -171,13 +173,38 @@ def test_a_silent_bmc_is_an_error_in_bounded_time(agent: Agent) -> None:
     assert "BMC 127.0.6.34 does not tell the power of db2: Error: Unable to establish" in done.stderr
 
 
+@pytest.mark.parametrize(("front", "late"), [("127.0.6.35", 1.3), ("127.0.6.36", 4)])
+def test_a_bmc_that_answers_a_login_late_fences_all_the_same(agent: Agent, front: str, late: float) -> None:
+    slow = Guard(front, ADDRESS)
+    slow.late = late
+    slow.start()
+    (agent.home / "passwords" / front).write_text(f"{PASSWORD}\n")
+    assert (result(agent.run("off", ip=front)), agent.bmc.power) == ((0, ""), "off")
+
+
+def test_a_node_that_dies_in_a_reboot_of_its_peer_knows_after_its_boot_how_to_switch_that_on(agent: Agent) -> None:
+    debt = agent.home / f"memory/power-on-{ADDRESS}"
+    assert agent.run("reboot").returncode == 0
+    until(lambda: "power-timeout" in (files.read(debt) or ""), 60, "nothing is noted")
+    noted = [f"--{line}" for line in debt.read_text().splitlines()]
+    agent.let_it_return()
+    until(lambda: not debt.exists(), 60, "the note stays")
+    (agent.home / "power").write_text("0\n")
+    assert (result(agent.by_hand("--action=on", *noted)), agent.bmc.power) == ((0, ""), "on")
+
+
+def test_the_tie_break_comes_on_top_of_the_head_start(agent: Agent) -> None:
+    assert agent.run("off", head_start="7", tie_break="5", database_mount="/nowhere").returncode == 0
+    assert agent.waits == ["12"]
+
+
 def test_a_session_without_end_is_ended(agent: Agent) -> None:
     agent.program("hangs", "#!/bin/sh\nexec /bin/sleep 600\n")
     # The agent's own bound, only shorter.
-    agent.program("timeout", '#!/bin/sh\n[ "$1 $2 $3 $4" = "--foreground -k 1 15" ] || exit 99\nshift 4\n' +
+    agent.program("timeout", '#!/bin/sh\ncase "$1 $2 $3 $4" in "--foreground -k 1 "15 | *" 30") ;; *) exit 99 ;; esac\nshift 4\n' +
                   'exec /usr/bin/timeout --foreground -k 1 0.5 "$@"\n')  # fmt: skip
     done = agent.run("off", ipmitool_path=str(agent.bin / "hangs"))
-    assert (done.returncode, "no end of the session within 15 s" in done.stderr) == (1, True)
+    assert (done.returncode, "no end of the session within 30 s" in done.stderr) == (1, True)
 
 
 def test_the_missing_password_file_is_named(agent: Agent) -> None:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import json
 import os
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import chroots
 import pytest
+from bmc_simulator import Simulator
 from cib_chroot import run_all
+from fence_agent import Agent, result
 from redfish_bmc import OTHER, UUID, emulator, running
 
 from documents import document
@@ -93,3 +96,37 @@ def test_the_labs_bmc_turns_the_power_switch_that_it_was_given(tmp_path: Path) -
         assert redfish.power(account) == "on"
         assert fence(site(account), "off", tmp_path)["retcode"] == 0
         assert redfish.power(account) == "off" and state.read_text() == "power:0\n"
+
+
+def test_fence_hadb_switches_over_redfish_and_ends_at_off(bmc: dict[str, str], tmp_path: Path) -> None:
+    (tmp_path / "agent").mkdir()
+    agent, other = (
+        Agent(Simulator(ADDRESS, tmp_path / "agent")),
+        {**bmc, "system": f"/redfish/v1/Systems/{OTHER}"},
+    )
+    agent.program(
+        "sleep",
+        '#!/bin/sh\n[ "$1" != 0 ] || while [ -d "${0%/*}" -a ! -e "$0.go" ]; do /bin/sleep 0.1; done\n/bin/sleep 0.3\n',
+    )
+    password = agent.home / "passwords" / ADDRESS
+    where = {"ip": ADDRESS, "system": bmc["system"], "power_timeout": "60"}
+    password.write_text("another\n")
+    assert "knows another account or password (HTTP 401)" in agent.run("off", **where).stderr
+    password.write_text(f"{SECRET}\n")
+    assert result(agent.run("status", **where)) == (0, "")
+    assert (result(agent.run("reboot", **where)), redfish.power(bmc), redfish.power(other)) == (
+        (0, ""),
+        "off",
+        "on",
+    )
+    agent.let_it_return()
+    agent.await_log("db2 was switched off and is on again")
+    assert redfish.power(bmc) == "on"
+
+
+def test_a_redfish_bmc_that_listens_and_says_nothing_is_given_up(tmp_path: Path) -> None:
+    agent = Agent(Simulator(ADDRESS, tmp_path))
+    (agent.home / "passwords" / "127.0.6.46").write_text(f"{SECRET}\n")
+    with socket.create_server(("127.0.6.46", redfish_bmc.PORT)):
+        done = agent.run("off", ip="127.0.6.46", system="/redfish/v1/Systems/1")
+    assert (done.returncode, "does not tell the power of db2: curl: (28)" in done.stderr) == (1, True)

@@ -14,8 +14,9 @@ DOORS = {
     "corosync": set(),
     "fencing": set(),
     "pacemaker": {"storage"},
+    "monitor": {"pacemaker", "storage", "database"},
     "past": set(),
-    "pillar": {"pacemaker", "storage", "database", "corosync"},
+    "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage"},
 }
 

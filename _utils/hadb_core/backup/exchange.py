@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, journal
 from hadb_core.backup import binlog, instance, timelines
 from hadb_core.backup.timelines import History, Timeline
 from hadb_core.database import db_datadir
@@ -48,6 +48,7 @@ class Server:
     def stopped(self) -> Iterator[None]:
         """Stop it for a block, and start it however that ends. Raises :class:`NoStart`."""
         began, seen = time.monotonic(), self._failures()
+        journal.note("hadb.restore", "the data is exchanged")
         try:
             self._salt["pacemaker.stop"](SERVER, timeout=0)
             # The socket is cheap to look at, and the last thing to go.

@@ -5,17 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from hadb_core.backup.timelines import told
+from hadb_core.notices import Notice
 
-ATTRIBUTE = "hadb-backup"
-WELL = "ok"
 LAG = 30  # s
 OVERDUE = 36 * 3600  # s: a day, and half of one for a backup that takes its time
-SILENT = (
-    "archive-stopped",
-    "hadb-log.service does not report, so backups are not watched and binlogs not archived",
-    "`systemctl status hadb-log` on the active node; `state.apply hadb` starts it",
-)
-UNLOGGED = (
+UNLOGGED = Notice(
     "binlog-off",
     "the server writes no binary log yet",
     "`salt-run hadb.pending apply=True`, or `hadb:backup:log: false`",
@@ -45,29 +39,34 @@ class Health:
     unlogged: bool = False
 
 
-def verdict(health: Health, directory: str, now: float) -> tuple[str, str, str] | None:
-    """Return the gravest fault as code, what was found, and remedy."""
+def verdict(health: Health, directory: str, now: float) -> Notice | None:
+    """Return the gravest fault."""
     if now - health.through > LAG:
         why = health.error or "it hangs, or is too slow"
         found = f"nothing is archived to {directory} since {told(health.through)}: {why}"
-        return "archive-lag", found, f"`df {directory}` and `journalctl -u hadb-log` on the active node"
+        return Notice(
+            "archive-lag", found, f"`df {directory}` and `journalctl -u hadb-log` on the active node"
+        )
     if health.failure:
-        return "backup-failed", f"the last backup failed: {health.failure}", f"fix that, then {_BACKUP}"
+        return Notice(
+            "backup-failed", f"the last backup failed: {health.failure}", f"fix that, then {_BACKUP}"
+        )
     if health.unlogged:
         return UNLOGGED
     if health.made == 0:
-        return "backup-missing", f"there is no backup yet in {directory}", _BACKUP
+        return Notice("backup-missing", f"there is no backup yet in {directory}", _BACKUP)
     if health.made and now - health.made > OVERDUE:
         found = f"the newest backup is {(now - health.made) // 3600:.0f} hours old"
-        return "backup-late", found, "`systemctl status hadb-backup.timer` on the active node"
+        return Notice("backup-late", found, "`systemctl status hadb-backup.timer` on the active node")
     if health.hole:
-        return "archive-hole", f"point-in-time recovery does not reach the present: {health.hole}", _BACKUP
+        found = f"point-in-time recovery does not reach the present: {health.hole}"
+        return Notice("archive-hole", found, _BACKUP)
     return None
 
 
-def metrics(health: Health, now: float) -> str:
+def gauges(health: Health, now: float) -> dict[str, tuple[float | None, str]]:
     """Return the same for node-exporter."""
-    gauges = {
+    return {
         "backup_ok": (
             verdict(health, "", now) is None,
             "Whether hadb-status finds nothing wrong with backups.",
@@ -76,8 +75,3 @@ def metrics(health: Health, now: float) -> str:
         "backup_timestamp_seconds": (health.made or None, "When the newest verified backup was made."),
         "archive_timestamp_seconds": (health.through, "When the binlog archive last had every commit."),
     }
-    return "".join(
-        f"# HELP hadb_{name} {text}\n# TYPE hadb_{name} gauge\nhadb_{name} {value:.0f}\n"
-        for name, (value, text) in gauges.items()
-        if value is not None
-    )

@@ -5,24 +5,16 @@ One thread uses the share and may hang with it. The other one reports.
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
-import os
-import socket
-import sys
-import threading
 import time
-from pathlib import Path
 
-from hadb_core import files, notices
+from hadb_core import daemon, files, notices
 from hadb_core.backup import archive, attempts, health, instance, recovery, settings, share
 from hadb_core.errors import HadbError, Refused
-from hadb_core.process import directly, run
+from hadb_core.process import directly
 
-# Where Debian's node-exporter looks for metrics of others.
-METRICS = Path("/var/lib/prometheus/node-exporter/hadb-backup.prom")
 _TICK = 1  # s
-_REPORT = 10  # s; Pacemaker forgets the attribute when it restarts
+_HOLE = 10  # s between two looks at a hole
 _SURVEY = 300  # s between two looks at the whole backup directory
 
 
@@ -36,11 +28,11 @@ class Watch:
     def run(self) -> None:
         """Work for ever."""
         while True:
-            if server := _changed(Path(self._site.socket)):
+            if server := files.changed(self._site.socket):
                 known = self.health = self.health or health.Health(time.time())
                 try:
                     volume = instance.running(directly, self._site.socket)
-                    while server == _changed(Path(self._site.socket)):
+                    while server == files.changed(self._site.socket):
                         self._follow(volume, server, known)
                 except (HadbError, OSError) as error:
                     known.error = error.reason if isinstance(error, Refused) else str(error)
@@ -56,7 +48,7 @@ class Watch:
         archiver, surveyed = archive.Archiver(directly, catalog.directory, site.socket), ""
         for tick in range(_SURVEY // _TICK):
             here = instance.look(volume, catalog)
-            if server != _changed(Path(site.socket)) or attempt != attempts.last(volume.datadir):
+            if server != files.changed(site.socket) or attempt != attempts.last(volume.datadir):
                 return
             if not here:
                 raise HadbError(f"{volume.datadir} holds no instance")
@@ -65,7 +57,7 @@ class Watch:
                 archiver.catch_up(here)
             known.through, known.error = here.at, ""
             # A restore archives the end of the old timeline only after the new one has begun.
-            if surveyed != here.timeline.name or (known.hole and tick % _REPORT == 0):
+            if surveyed != here.timeline.name or (known.hole and tick % _HOLE == 0):
                 surveyed = here.timeline.name
                 self._survey(here, known)
             time.sleep(_TICK)
@@ -81,53 +73,15 @@ class Watch:
 
 
 def main() -> None:
-    """Report until hadb's code is replaced; systemd starts the new one."""
-    site, code = settings.read(), _code()
+    """Report once a second."""
+    site, reporter, before = settings.read(), daemon.Reporter("hadb-backup.prom"), ""
     watch = Watch(site)
-    worker = threading.Thread(target=watch.run, daemon=True)
-    worker.start()
-    before, due = "", 0.0
-    while worker.is_alive():
-        known = watch.health and dataclasses.replace(watch.health)
-        fault = known and health.verdict(known, site.directory, time.time())
-        said = notices.written(*fault) if fault else health.WELL
+    for _ in daemon.seconds(watch.run):
+        known, now = watch.health and dataclasses.replace(watch.health), time.time()
+        said = notices.written(health.verdict(known, site.directory, now) if known else None)
         if said != before:
-            print(said, flush=True)
-        if said != before or time.monotonic() >= due:
-            if code != _code():
-                return
-            _report(said, known)
-            before, due = said, time.monotonic() + _REPORT
-        worker.join(_TICK)
-    sys.exit(1)
-
-
-def _report(said: str, known: health.Health | None) -> None:
-    # Neither a stopped cluster nor a full /var may end the archiving.
-    with contextlib.suppress(HadbError):
-        run(
-            directly, ["attrd_updater", "--private", "--name", health.ATTRIBUTE, "--update", said], timeout=10
-        )
-    with contextlib.suppress(OSError):
-        if not known:
-            METRICS.unlink(missing_ok=True)
-        elif METRICS.parent.is_dir():
-            files.replace(METRICS, health.metrics(known, time.time()))
-    if systemd := os.environ.get("NOTIFY_SOCKET"):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as watchdog:
-            watchdog.sendto(b"WATCHDOG=1", systemd)
-
-
-def _code() -> list[int]:
-    ours = (module for name, module in list(sys.modules.items()) if name.startswith("hadb_core"))
-    return [_changed(Path(path or "")) for path in (__file__, *(module.__file__ for module in ours))]
-
-
-def _changed(path: Path) -> int:
-    try:
-        return path.stat().st_mtime_ns
-    except FileNotFoundError:
-        return 0
+            print(before := said, flush=True)
+        reporter.tell({notices.BACKUP: said}, health.gauges(known, now) if known else {})
 
 
 if __name__ == "__main__":

@@ -10,10 +10,14 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
 
+from hadb_core import files
 from hadb_core.database import db_datadir, db_server
 
 DIRECTORY = "/etc/apparmor.d"
+KERNEL = Path("/sys/kernel/security/apparmor")
 PROFILES: Mapping[str, str] = {"mysql": "usr.sbin.mysqld", "mariadb": "usr.sbin.mariadbd"}
 BEGIN = "# hadb: begin"
 END = "# hadb: end"
@@ -36,7 +40,18 @@ class Override:
     profile: str
 
 
-def rules(datadir: str, files: Sequence[str], config: str, backups: str = "") -> list[str]:
+def facts(flavour: str, kernel: Path = KERNEL) -> dict[str, Any]:
+    """Return what ``dbnode.apparmor_facts`` does."""
+    name = PROFILES[flavour]
+    profile = Path(DIRECTORY, name)
+    return {
+        "enabled": (kernel / "profiles").exists(),
+        "profiles": {name: files.text(profile)} if profile.is_file() else {},
+        "local": files.read(Path(DIRECTORY, "local", name)) or "",
+    }
+
+
+def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "") -> list[str]:
     """Return the rules: directories (each itself needs one too), single files, the option file.
 
     backups
@@ -50,7 +65,7 @@ def rules(datadir: str, files: Sequence[str], config: str, backups: str = "") ->
         places += [backups, db_server.OF_BACKUPS]
     lines = [line for place in places for line in (f"  {place}/ r,", f"  {place}/** rwk,")]
     # The socket has a lock file beside it.
-    lines += [f"  {pattern} rw," for path in files for pattern in (path, f"{path}.lock")]
+    lines += [f"  {pattern} rw," for path in paths for pattern in (path, f"{path}.lock")]
     # What a server says before it opens its log goes to a file of ocf:hadb:server.
     return [*lines, f"  {config} r,", "  /run/hadb/agents/*.output w,"]
 

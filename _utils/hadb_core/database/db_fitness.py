@@ -6,7 +6,7 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from hadb_core.database import db_facts
+from hadb_core.database import db_apparmor, db_facts
 
 Reason = dict[str, Any]
 # In the kernel's table of sockets: the column, and what it says of one that listens.
@@ -49,6 +49,18 @@ def other_release(installed: str, running: str) -> Iterator[Reason]:
             f"the database server is {names[0]}, the running one {names[1]}: a takeover changes the data for good",
             "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
             warning=True,
+        )
+
+
+def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]) -> Iterator[Reason]:
+    """Yield that AppArmor lacks hadb's rules; ``facts`` as of :func:`hadb_core.database.db_apparmor.facts`."""
+    places = [database["socket"], database["pid_file"], database["error_log"]]
+    rules = db_apparmor.rules(database["datadir"], places, database["config_file"], backups)
+    wanted = db_apparmor.override(database["flavour"], rules, facts["profiles"], facts["local"])
+    if facts["enabled"] and wanted and wanted.text != facts["local"]:
+        yield reason(
+            f"AppArmor does not let the server use {database['datadir']}",
+            "run `state.apply hadb.database.apparmor` on this node",
         )
 
 

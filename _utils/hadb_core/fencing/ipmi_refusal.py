@@ -106,7 +106,7 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
             + (
                 "Redfish is enabled in the BMC"
                 if account.get("system")
-                else f"IPMI over LAN is enabled in the BMC; one that speaks only Redfish needs `hadb:fencing:agent: fence_redfish` and `{path}:system`"
+                else f"IPMI over LAN is enabled in the BMC; one that speaks only Redfish needs `hadb:fencing:protocol: redfish` and `{path}:system`"
             ),
         ),
     }[why]

@@ -1,4 +1,4 @@
-"""What a BMC says over Redfish about its machine: power and identity. ``fence_redfish`` switches; this only asks, before and beside it."""
+"""What a BMC says over Redfish about its machine: power, identity and the account's role. The fence agent switches; this only asks, before and beside it."""
 
 from __future__ import annotations
 
@@ -25,13 +25,18 @@ class _Moved(urllib.request.HTTPRedirectHandler):
         return self.http_error_302(req, fp, HTTPStatus.TEMPORARY_REDIRECT, msg, headers)
 
 
+def is_spoken(fencing: Mapping[str, Any]) -> bool:
+    """Return whether ``hadb:fencing`` has the BMCs asked over Redfish."""
+    return fencing.get("agent") == "fence_redfish" or fencing.get("protocol") == "redfish"
+
+
 def power(account: Mapping[str, str]) -> str:
     """Return ``on`` or ``off``. Raises :class:`~hadb_core.fencing.ipmi_refusal.LoginFailed` as ipmitool's answers do.
 
     account
         As for a login over IPMI, and ``system``, the machine's path in the BMC.
     """
-    state = str(_machine(account).get("PowerState"))
+    state = str(_get(account, account["system"]).get("PowerState"))
     if state not in ("On", "Off", "PoweringOn", "PoweringOff"):
         raise Unreadable(f"Redfish of {account['address']}", "it does not tell PowerState", state)
     return "off" if state == "Off" else "on"
@@ -39,13 +44,40 @@ def power(account: Mapping[str, str]) -> str:
 
 def guid(account: Mapping[str, str]) -> str:
     """Return the machine's UUID as 32 hexadecimal digits, all zeros where the BMC knows none."""
-    told = str(_machine(account).get("UUID") or "").replace("-", "").lower()
+    told = str(_get(account, account["system"]).get("UUID") or "").replace("-", "").lower()
     return told if len(told) == 32 else "0" * 32
 
 
-def _machine(account: Mapping[str, str]) -> dict[str, Any]:
+def lesser_role(account: Mapping[str, str]) -> str:
+    """Return the account's role where that may not switch the power; ``""`` where it may, or the BMC does not tell.
+
+    An account that may only read can read its own entry (DSP0266, "Privilege model").
+    """
+    for member in _optional(account, "/redfish/v1/AccountService/Accounts").get("Members", ()):
+        entry = _optional(account, member.get("@odata.id", ""))
+        if entry.get("UserName") == account["username"]:
+            role = _optional(account, entry.get("Links", {}).get("Role", {}).get("@odata.id", ""))
+            name, privileges = str(entry.get("RoleId")), role.get("AssignedPrivileges")
+            # A vendor's own privilege may allow it too.
+            lacks = (
+                privileges is not None
+                and "ConfigureComponents" not in privileges
+                and not role.get("OemPrivileges")
+            )
+            return name if lacks or name == "ReadOnly" else ""
+    return ""
+
+
+def _optional(account: Mapping[str, str], path: str) -> dict[str, Any]:
+    try:
+        return _get(account, path) if path.startswith("/redfish/") else {}
+    except LoginFailed:
+        return {}
+
+
+def _get(account: Mapping[str, str], path: str) -> dict[str, Any]:
     host = f"[{account['address']}]" if ":" in account["address"] else account["address"]
-    url = f"https://{host}{account['system']}"
+    url = f"https://{host}{path}"
     login = base64.b64encode(f"{account['username']}:{account['password']}".encode()).decode("ascii")
     request = urllib.request.Request(
         url, headers={"Accept": "application/json", "Authorization": f"Basic {login}"}

@@ -10,6 +10,23 @@ from hadb_core.findings import is_error
 
 # Twice a year, as docs/howto/test-fencing.md has it, and some patience.
 _DUE = datetime.timedelta(days=200)
+# Seconds that a busy node needs until it has given the command.
+_BEGINNING = 5
+
+
+def too_slow(facts: Mapping[str, Mapping[str, Any]], delay: int) -> list[str]:
+    """Return a warning for each BMC that needed so long to cut the power that both nodes would lose theirs in a split brain.
+
+    facts
+        As for :func:`proven`, with ``seconds`` beside ``at``.
+    """
+    told = (known.get("fenced", {}) for known in facts.values())
+    return [
+        f"the BMC of {one['node']} needs {one['seconds']} s to cut the power, and the fencing delay is {delay} s: in a "
+        f"split brain both nodes may reboot. Write `delay: {one['seconds'] + _BEGINNING}` under hadb:fencing"
+        for one in told
+        if one.get("seconds") and one["seconds"] + _BEGINNING > delay + 1
+    ]
 
 
 def proven(facts: Mapping[str, Mapping[str, Any]], now: datetime.datetime) -> dict[str, str]:

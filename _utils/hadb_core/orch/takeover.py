@@ -8,8 +8,6 @@ from typing import Any
 from hadb_core.findings import Finding, is_error
 
 STEP = "takeover"
-# How the remedy of a standby begins, which somebody wanted.
-_STANDBY = "`crm node online"
 _CODES = {"OK": 0, "WARNING": 1, "DOWN": 2, "UNKNOWN": 3}
 _RANK = (0, 1, 3, 2)
 
@@ -27,7 +25,24 @@ def findings(facts: Facts) -> list[Finding]:
 
 def warnings(facts: Facts) -> list[Finding]:
     """Return what does not prevent a takeover or could not be found out, and a standby, which somebody wanted."""
-    return [*(finding for finding, warning in _reasons(facts) if warning), *_certificates(facts)]
+    return [
+        *(finding for finding, warning in _reasons(facts) if warning),
+        *_certificates(facts),
+        *of_service(facts, "warning"),
+    ]
+
+
+def of_service(facts: Facts, severity: str) -> list[Finding]:
+    """Return what the active node finds wrong with the service and its backups.
+
+    facts
+        ``{node: {"takeover": a result of pacemaker.takeover}}``.
+    """
+    told = (one for known in facts.values() for one in known.get("takeover", {}).get("findings", ()))
+    found = (one for one in told if one["severity"] == severity)
+    return list(
+        dict.fromkeys(Finding(one["node"], one["code"], "", one["found"], one["remedy"]) for one in found)
+    )
 
 
 def headline(
@@ -60,6 +75,9 @@ def headline(
         return (
             f"WARNING: {runs}; nobody can tell whether the other node can take over: `salt-run hadb.verify`"
         )
+    for one in takeover.get("findings", ()):
+        if one["severity"] == "down":
+            return f"DOWN: {runs}, but clients are not served: {one['found']}; {one['remedy']}"
     node = takeover["node"]
     if not takeover["ready"]:
         reason = next(
@@ -120,4 +138,4 @@ def _reasons(facts: Facts) -> Iterator[tuple[Finding, bool]]:
             finding = Finding(one.get("for") or node, STEP, "", one["found"], one["remedy"])
             if finding not in told:
                 told.add(finding)
-                yield finding, bool(one.get("warning")) or one["remedy"].startswith(_STANDBY)
+                yield finding, bool(one.get("warning")) or one.get("code") == "standby"

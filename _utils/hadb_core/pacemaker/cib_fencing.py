@@ -14,8 +14,8 @@ from hadb_core.storage import reservation
 IPMITOOL = "/usr/lib/hadb/ipmitool"
 # Seconds for one power command where the pillar does not say. The agents of others share them with all their questions and waits.
 _TIMEOUT, _TIMEOUT_OF_OTHERS = 20, 60
-# Seconds after which fence_hadb gives up a session with a BMC; asking for the power is one.
-_SESSION = 15
+# Seconds after which fence_hadb gives up a session with a BMC; asking for the power is one, and a patient second one.
+_SESSION = 15 + 30
 RESERVATIONS = "fence-reservations"
 """The device of the second fencing level, for all nodes."""
 # Seconds for fence_hadb_reservation's commands, some of which may meet a path that has just died.
@@ -47,6 +47,7 @@ def _bmc(document: Mapping[str, Any], node: str) -> ET.Element:
         "ip": bmc["address"],
         "username": bmc["username"],
         **(_redfish(bmc) if fencing["agent"] == "fence_redfish" else _ipmi(fencing)),
+        **({"system": bmc["system"]} if _ours(fencing) and fencing.get("protocol") == "redfish" else {}),
         **(_head_start(document, node) if _ours(fencing) else {}),
     }
     return _device(document, node, f"fence-{node}", fencing["agent"], params)
@@ -152,7 +153,10 @@ def gives_head_start(document: Mapping[str, Any]) -> bool:
 
 
 def _head_start(document: Mapping[str, Any], node: str) -> dict[str, str]:
+    # Where neither node has the database, as in a switchover, the first one is switched off later.
+    tie = {"tie_break": text(document["fencing"]["delay"])} if node == min(document["nodes"]) else {}
     return {
+        **tie,
         "power_timeout": text(_timeout(document["fencing"])),
         "head_start": text(document["fencing"]["delay"]),
         "database_mount": document["storage"]["filesystem"]["mount_point"],
@@ -172,6 +176,6 @@ def _limits(fencing: Mapping[str, Any]) -> dict[str, int]:
         # Its reboot is an off and an on, each waited for.
         reboot = command * (2 if fencing["action"] == "reboot" else 1)
         return {"reboot": reboot, "off": command, "monitor": command}
-    # The question, the head start, the command; its reboot ends at "off". A silent BMC ends the question after 6 s.
-    off = _SESSION + int(fencing["delay"]) + command
+    # The question, head start and tie-break, the command; its reboot ends at "off".
+    off = _SESSION + 2 * int(fencing["delay"]) + command
     return {"reboot": off, "off": off, "monitor": max(command, _PATIENCE)}

@@ -23,12 +23,15 @@ class Hold(NamedTuple):
         What ends it.
     node, resource
         Where it counts, and for what; ``""`` for everywhere and for everything.
+    code
+        Of the finding that it is.
     """
 
     text: str
     command: str
     node: str = ""
     resource: str = ""
+    code: str = "held"
 
     def __str__(self) -> str:
         return f"{self.text} (`{self.command}` ends it)"
@@ -84,7 +87,7 @@ def _nodes(root: ET.Element) -> Iterator[Hold]:
         for item in element.iterfind("instance_attributes/nvpair"):
             what = item.get("name", "")
             if what in ends and boolean(item.get("value", "")):
-                yield Hold(f"Node {name} is in {what}{limit}", f"crm node {ends[what]} {name}", node=name)
+                yield Hold(f"Node {name} is in {what}{limit}", f"crm node {ends[what]} {name}", name, code=what)
 
 
 def _constraints(root: ET.Element) -> Iterator[Hold]:

@@ -9,7 +9,7 @@ from typing import Any
 Agent = tuple[str, str, str]
 """Standard, provider (``""`` for fence agents) and name: ``("ocf", "heartbeat", "IPaddr2")``."""
 Operations = Mapping[str, Mapping[str, Any]]
-"""By label (``monitor``, ``monitor-NAME``): ``interval`` and ``timeout`` in s, ``depth``, ``on_fail``."""
+"""By label (``monitor``, ``monitor-NAME``): ``interval`` and ``timeout`` in s, ``depth``, ``on_fail``, ``query_timeout``."""
 
 
 def primitive(name: str, agent: Agent, params: Mapping[str, str], operations: Operations) -> ET.Element:
@@ -32,8 +32,10 @@ def _operation(resource: str, label: str, settings: Mapping[str, Any]) -> ET.Ele
     op.set("timeout", f"{settings['timeout']}s")
     if settings.get("on_fail"):
         op.set("on-fail", settings["on_fail"])
-    if settings.get("depth"):
-        nvset(op, "instance_attributes", {"OCF_CHECK_LEVEL": text(settings["depth"])})
+    # Of the operation, not of the resource: a change does not restart that.
+    given = {"OCF_CHECK_LEVEL": settings.get("depth"), "query_timeout": settings.get("query_timeout")}
+    if any(given.values()):
+        nvset(op, "instance_attributes", {name: text(value) for name, value in given.items() if value})
     return op
 
 

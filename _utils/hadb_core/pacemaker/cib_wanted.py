@@ -23,7 +23,7 @@ TAG = "hadb"
 
 # Pacemaker does not take a configuration that has one of these for a stop.
 _NOT_FOR_A_STOP = ("standby", "stop")
-_OPERATION_FIELDS = {"interval", "timeout", "on_fail", "depth"}
+_OPERATION_FIELDS = {"interval", "timeout", "on_fail", "depth", "query_timeout"}
 
 
 @dataclass(frozen=True)

@@ -7,21 +7,15 @@ from __future__ import annotations
 
 import xml.etree.ElementTree as ET
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
+from hadb_core.notices import Notice
 from hadb_core.pacemaker import cib_holds
 from hadb_core.pacemaker.cib_facts import facts
 from hadb_core.pacemaker.cib_simulation import Action
 from hadb_core.pacemaker.cib_values import INFINITY, milliseconds, score
 
 _ENDS = ("stop", "fence")
-
-
-class Obstacle(NamedTuple):
-    """One reason why a node could not run the database: what is wrong, without the node's name, and what to do."""
-
-    found: str
-    remedy: str
 
 
 def left_behind(planned: Sequence[Action], resources: Collection[str], node: str) -> list[str]:
@@ -38,7 +32,7 @@ def left_behind(planned: Sequence[Action], resources: Collection[str], node: str
 
 def obstacles(
     root: ET.Element, state: Mapping[str, Any], left: Collection[str], group: str, node: str
-) -> list[Obstacle]:
+) -> list[Notice]:
     """Return why resources would not be started on a node; what concerns the whole cluster comes first.
 
     root, state
@@ -54,22 +48,25 @@ def obstacles(
     # Corosync has it as a member; Pacemaker calls such a node online, whether it joins or has no Pacemaker.
     if known.get("pending"):
         why = "the node is joining the cluster, or its Pacemaker does not run"
-        return [Obstacle(why, "wait a minute, then `systemctl start pacemaker` there")]
+        return [Notice("node-joining", why, "wait a minute, then `systemctl start pacemaker` there")]
     if not known.get("online"):
         return [
-            Obstacle(
-                "the node is not in the cluster", f"start {node}, then `systemctl start pacemaker` there"
+            Notice(
+                "node-offline",
+                "the node is not in the cluster",
+                f"start {node}, then `systemctl start pacemaker` there",
             )
         ]
     concerned = {*left, group, ""}
     found = [
-        Obstacle(_told(hold.text, node), f"`{hold.command}`")
+        Notice(hold.code, _told(hold.text, node), f"`{hold.command}`")
         for hold in (*cib_holds.held(root), *cib_holds.bans(root))
         if hold.node in ("", node) and hold.resource in concerned and " prefers " not in hold.text
     ]
     found += [*_failures(root, state, left, node), *_refused_probes(state, left, node)]
     return found or [
-        Obstacle(
+        Notice(
+            "not-placed",
             f"Pacemaker would not start {', '.join(left)} there",
             "`crm_mon -1rf` and `crm_simulate -sL` show its reasons",
         )
@@ -86,7 +83,7 @@ def _told(text: str, node: str) -> str:
 
 def _failures(
     root: ET.Element, state: Mapping[str, Any], left: Collection[str], node: str
-) -> Iterator[Obstacle]:
+) -> Iterator[Notice]:
     """Yield the resources that have failed on the node so often that Pacemaker does not start them there again."""
     defaults = {
         item.get("name"): item.get("value", "")
@@ -105,17 +102,20 @@ def _failures(
             if one["node"] == node and one["operation"].startswith(f"{name}_")
         ]
         why = f" ({last[-1]['reason'] or last[-1]['status']})" if last else ""
-        yield Obstacle(
-            f"{name} has failed there{why}", f"mend that, then `crm resource cleanup {name} {node}`"
+        yield Notice(
+            "resource-failed",
+            f"{name} has failed there{why}",
+            f"mend that, then `crm resource cleanup {name} {node}`",
         )
 
 
-def _refused_probes(state: Mapping[str, Any], left: Collection[str], node: str) -> Iterator[Obstacle]:
+def _refused_probes(state: Mapping[str, Any], left: Collection[str], node: str) -> Iterator[Notice]:
     """Yield the resources that could not be looked for when the node joined, as with a missing agent: Pacemaker never forgets that."""
     for one in state["failures"]:
         name = one["operation"].removesuffix("_probe")
         if name in left and one["node"] == node:
-            yield Obstacle(
+            yield Notice(
+                "probe-failed",
                 f"{name} could not be looked for there when the node joined ({one['reason'] or one['status']})",
                 f"mend that, then `crm resource cleanup {name} {node}`",
             )
@@ -139,11 +139,3 @@ def _fail_counts(root: ET.Element, node: str) -> dict[str, int]:
             name = rest.partition("#")[0]
             found[name] = min(INFINITY, found.get(name, 0) + (score(pair.get("value", "")) or 0))
     return found
-
-
-def of_itself(told: str) -> list[Obstacle]:
-    """Return the obstacle that a node has told of itself, remedy behind a semicolon; ``fit`` and nothing are none."""
-    if told in ("", "fit"):
-        return []
-    found, _, remedy = told.partition("; ")
-    return [Obstacle(found, remedy)]

@@ -9,6 +9,7 @@ from bisect import bisect
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from hadb_core import notices
 from hadb_core.past import outages, signs
 from hadb_core.past.outages import Event, Outage
 from hadb_core.past.signs import Said, Sign
@@ -84,7 +85,9 @@ def _incident(
     said: list[Said], found: Sequence[Sign], events: Sequence[Event], away: Sequence[Outage]
 ) -> Incident:
     start, end = said[0].at, said[-1].at
-    ended = [one for one in away if start <= one.at <= end]
+    # The monitor tells of an outage some seconds after it began.
+    dated_back = {event.at - notices.TOLD for event in events if event.what == outages.UNSERVED}
+    ended = [one for one in away if one.at in dated_back or start <= one.at <= end]
     # Of one rank the first: the others follow from it.
     first = min(
         _causes(found, {one.source for one in ended}),
@@ -158,11 +161,24 @@ def _groups(said: Sequence[Said], away: Sequence[Outage]) -> list[list[Said]]:
     for one in said:
         before = groups[-1][-1].at if groups else 0.0
         recovering = any(past.at <= before and one.at <= past.at + (past.seconds or 0) + 1 for past in away)
-        if groups and (one.at - before < _CALM or recovering):
+        if groups and (one.at - before < _CALM or recovering) and not _is_news(one, groups[-1], away):
             groups[-1].append(one)
         else:
             groups.append([one])
     return groups
+
+
+def _is_news(one: Said, group: Sequence[Said], away: Sequence[Outage]) -> bool:
+    """Return whether a line begins an incident, however soon: a command, or what comes after a command's outage."""
+    if re.search(signs.COMMAND, one.text):
+        return True
+    if not re.search(signs.COMMAND, group[0].text):
+        return False
+    own = next((past for past in away if past.at >= group[0].at), None)
+    if not own or one.at <= own.at + (own.seconds or 0) + 1:
+        return False
+    # A node that was fenced in a drill comes back afterwards, which is no news.
+    return any(own.at < past.at <= one.at + notices.TOLD for past in away)
 
 
 def _with_what_followed(groups: Iterable[list[Said]], known: Mapping[Said, Sign]) -> list[list[Said]]:

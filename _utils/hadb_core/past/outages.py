@@ -10,11 +10,15 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from hadb_core import notices
 from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
 
 LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED, STALLED = (
     "lost", "fenced", "not fenced", "failed", "stopping", "started", "not started", "booted", "stalled"
 )  # fmt: skip
+UNSERVED, SERVED = "unserved", "served"
+"""What hadb-monitor says of the active node's clients."""
+_DOWN = "|".join(notices.DOWN)
 _NODE = r"(?P<node>\w[\w.-]*)"
 _SAID = {
     LOST: rf"Node {_NODE} state is now lost",
@@ -24,12 +28,14 @@ _SAID = {
     STOPPING: rf"Requesting local execution of stop operation for {SERVER} on {_NODE}",
     STARTED: rf"Result of start operation for {SERVER} on {_NODE}: (?:OK|ok)",
     NOT_STARTED: rf"Result of start operation for (?:{VOLUME}|{FILESYSTEM}|{SERVER}) on {_NODE}: (?!OK|ok)",
-    STALLED: rf"Setting hadb-fitness\[{_NODE}\].* -> LUN \S+ cannot be read",
+    STALLED: rf"Setting hadb-fitness\[{_NODE}\].* -> (?:\S+ )?LUN \S+ cannot be read",
+    UNSERVED: rf"Setting hadb-outage\[{_NODE}\].* -> (?:{_DOWN})",
+    SERVED: rf"Setting hadb-outage\[{_NODE}\].* (?:{_DOWN}) -> over",
 }
 _PATTERNS = {what: re.compile(pattern) for what, pattern in _SAID.items()}
 WORDS = (
     rf"state is now lost|terminated|(start|stop|monitor) operation for {SERVER} |{SERVER}_asyncmon"
-    rf"|start operation for ({VOLUME}|{FILESYSTEM}) "
+    rf"|start operation for ({VOLUME}|{FILESYSTEM}) |Setting hadb-outage"
 )
 """What journalctl is to look for: the rest of a journal is not even sent."""
 # What takes the database away from a node. Where nobody saw a node go, its next start says so.
@@ -54,6 +60,7 @@ class Outage(NamedTuple):
     """The database was away from ``at`` on, for ``seconds``; None when the journals do not say since when.
 
     ``bound``: ``at least`` or ``at most``, where the journals have not seen all of it. ``source`` or ``target`` is empty where they do not tell it.
+    ``stood``: the server ran on, and did not serve.
     """
 
     at: float
@@ -62,6 +69,7 @@ class Outage(NamedTuple):
     target: str
     troubles: tuple[str, ...]
     bound: str = ""
+    stood: bool = False
 
 
 def event(at: float, message: str) -> Event | None:
@@ -92,6 +100,10 @@ def outages(events: Iterable[Event], begins: Mapping[str, float] | None = None) 
         elif silent and one.what == BOOTED and not home:
             # The start that follows is this node's own recovery: it does not show that a node lost before had the database.
             since = [past for past in since if past.what not in (LOST, FENCED)]
+        if one.what == SERVED:
+            found += _standstill(since, one)
+            since = [past for past in since if (past.what, past.node) != (UNSERVED, one.node)]
+            continue
         if one.what != STARTED:
             since.append(one)
             continue
@@ -110,6 +122,8 @@ def way(outage: Outage) -> str:
         moved = f"ended on {outage.source}, the other node's journal is missing"
     elif not outage.source:
         moved = f"back on {outage.target}"
+    elif outage.stood:
+        moved = f"stood still on {outage.target}"
     elif outage.source == outage.target:
         moved = f"again on {outage.target}"
     else:
@@ -121,6 +135,20 @@ def way(outage: Outage) -> str:
 def _gone(home: str, events: Sequence[Event]) -> Event | None:
     """Return what took the database from its node; what happened to the other one did not."""
     return next((one for one in events if one.node == home and one.what in _GONE), None)
+
+
+def _unserved(home: str, events: Sequence[Event]) -> Event | None:
+    """Return from when on a node's monitor found its clients without service."""
+    told = next((one for one in events if (one.what, one.node) == (UNSERVED, home)), None)
+    return told and told._replace(at=told.at - notices.TOLD)
+
+
+def _standstill(events: Sequence[Event], end: Event) -> list[Outage]:
+    """Return the outage that has ended without a start of the server, if there was one."""
+    first = _unserved(end.node, events)
+    if not first or _gone(end.node, [one for one in events if one.at > first.at]):
+        return []
+    return [Outage(first.at, round(end.at - first.at, 1), end.node, end.node, (), stood=True)]
 
 
 def _out_of_sight(home: str, events: Sequence[Event], begins: Mapping[str, float]) -> Event | None:
@@ -141,6 +169,7 @@ def _outage(home: str, events: Sequence[Event], end: Event) -> Outage:
         return Outage(end.at, None, home, end.node, _troubles(events))
     stalls = (one for one in events if (one.what, one.node) == (STALLED, home))
     first = next((one for one in stalls if 0 <= gone.at - one.at <= _STALL), gone)
+    first = min(first, _unserved(home, events) or first)
     seconds = round(end.at - first.at, 1)
     return Outage(first.at, seconds, home, end.node, _troubles(events), _bound(first, events))
 
@@ -175,7 +204,7 @@ def _former(events: Sequence[Event], target: str) -> str:
             refused.add(one.node)
         elif one.node not in refused:
             had.append(one)
-    served = [one.node for one in had if one.what in (FAILED, STOPPING)]
+    served = [one.node for one in had if one.what in (FAILED, STOPPING, UNSERVED)]
     lost = [one.node for one in had if one.what == LOST]
     # It comes back to a node that was lost only where the other one could not run it.
     return next(iter([*served, *(node for node in lost if node != target), *lost]), "")

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from hadb_core import journal
 from hadb_core.resources import FILESYSTEM, SERVER
 
 
@@ -49,7 +50,11 @@ _NO_WRITE = r"^writing to (\S+) (?:failed$|takes longer than)"
 _NO_ANSWER = r"the server \(process \d+\) lives, but does not answer"
 STALL = f"{_NO_PATH}|{_NO_WRITE}|{_NO_ANSWER}"
 """What a node says only after it has waited in vain, and its clients with it."""
+COMMAND = r"^by (\w+\.\w+): (.+)"
+"""What hadb notes of an operator's command."""
+_OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
 _RULES = (
+    (journal.SPEAKER, COMMAND, "{1}: {2}"),
     ("pacemaker-fenced", r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)", "somebody had {1} fenced"),
     ("systemd(?:-logind)?", SHUTDOWN, "somebody shut {node} down or rebooted it"),
     ("systemd", _STOPPED, "{1} on {node} was stopped or restarted, by hand or by an upgrade"),
@@ -58,9 +63,10 @@ _RULES = (
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stood still: frozen, panicked, or starting again by itself"),
+    ("pacemaker-attrd", f"{_OUTAGE}storage-stalled", "{1} had lost every path to a LUN, or its storage stood still"),
     ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
     # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.
-    ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> LUN \S+ (?:cannot be read|is not there)",
+    ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> (?:\S+ )?LUN \S+ (?:cannot be read|is not there)",
      "{1} had lost every path to a LUN"),
     ("systemd", r"(corosync|pacemaker)\.service: Main process exited, code=(?:killed|dumped)",
      "{1} on {node} was killed or crashed"),
@@ -76,6 +82,9 @@ _RULES = (
     (r"server\(\S+\)", r"the server \(process \d+\) hangs: killing it", "the server on {node} hung: it did not stop"),
     (r"server\(\S+\)", r"the server \(process \d+\) ended with status 137", "the server on {node} was killed (signal 9)"),
     (r"server\(\S+\)", r"the server \(process \d+\) ended with status (\d+)", "the server on {node} ended by itself, with status {1}"),
+    ("pacemaker-attrd", f"{_OUTAGE}network-lost", "{1} had lost the client network"),
+    ("pacemaker-attrd", f"{_OUTAGE}commits-stalled", "commits stood still on {1}, as under a global read lock"),
+    ("pacemaker-attrd", f"{_OUTAGE}server-silent", "the server on {1} did not answer"),
     ("kernel", BOOT, "{node} had crashed or lost its power: it started without having been shut down"),
     ("pacemaker-controld", r"Result of \w+ operation for (\S+) on (\S+): (?!OK|ok)[^(]*\((?!Simulated)(.+)\)",
      "{1} failed on {2}: {3}"),
@@ -95,7 +104,7 @@ _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, c
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
             "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", f"server({SERVER})",
-            f"filesystem({FILESYSTEM})")  # fmt: skip
+            f"filesystem({FILESYSTEM})", journal.SPEAKER)  # fmt: skip
 """Whose lines in the journal count."""
 WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)
 """What journalctl is to look for in them: the rest of a journal is not even sent."""

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import copy
 import ipaddress
+import math
 import re
 from collections.abc import Mapping
 from typing import Any
@@ -16,6 +18,21 @@ _ALL_AGENTS = "fence-agents"
 _AGENTS = {"xvm": "fence-virt"} | dict.fromkeys(
     ("idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilanplus"), "fence-agents-ipmilan"
 )
+# How many seconds a timeout grows by with each second of `max_pause`. ocf:hadb:filesystem waits for half of its own.
+_WITH_THE_PAUSE = {
+    ("lvm", "stop"): 1,
+    ("lvm", "monitor"): 1,
+    ("fs", "start"): 1,
+    ("fs", "stop"): 1,
+    ("fs", "monitor"): 2,
+    ("server", "stop"): 1,
+    ("server", "monitor"): 1,
+}
+# Polling intervals until multipathd has seen that a path is back.
+_RETURN = 2
+_LONGEST = 1500  # s, as in the schema
+# Since MariaDB 11.6 an update fails with error 1020 where another client has changed the row since it was read.
+_FOR_NOVA = {"loose-innodb-snapshot-isolation": "OFF"}
 
 
 def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
@@ -28,7 +45,7 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
     """
     heartbeat, database, backup = (ours.get(key, {}) for key in ("heartbeat", "database", "backup"))
     settings = _mapping(_mapping(given, "database"), "settings")
-    changed: dict[str, Any] = {}
+    changed = _patience(ours, given) if "max_pause" in ours.get("storage", {}) else {}
     if others := _agents(given):
         packages = ours["packages"]
         wanted = [] if _ALL_AGENTS in packages["fencing"] else others
@@ -41,14 +58,48 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
         theirs = _mapping(given, "backup")
         is_logged = backup.get("log") if theirs.get("log") is None else theirs["log"]
         logged = db_binlog.SETTINGS if theirs.get("directory") and is_logged is True else {}
-        changed["database"] = {
+        chosen = {
             **database,
-            "settings": {**server_settings.matched(database["settings"], settings), **logged},
+            **{key: one for key, one in _mapping(given, "database").items() if one is not None},
         }
+        presets = chosen.get("presets")
+        is_for_nova = isinstance(presets, list) and "openstack_nova" in presets
+        own = {
+            **database["settings"],
+            **(_FOR_NOVA if is_for_nova and chosen.get("flavour") == "mariadb" else {}),
+        }
+        changed["database"] = {**database, "settings": {**server_settings.matched(own, settings), **logged}}
         if any(_version(vip.get("address")) == 6 for vip in _values(given, "vips")):
             # The server's word for both protocols; 0.0.0.0 is deaf to IPv6.
             changed["database"]["bind_address"] = "*"
     return {**ours, **changed}
+
+
+def _patience(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return ``storage`` and ``pacemaker`` with the times that follow from ``hadb:storage:max_pause``."""
+    storage, policy = copy.deepcopy(ours["storage"]), copy.deepcopy(ours["pacemaker"])
+    theirs = _mapping(given, "storage")
+    multipath, monitor = (
+        _mapping(theirs, "multipath"),
+        _mapping(given, "pacemaker", "operations", "fs", "monitor"),
+    )
+    # The watcher of reservations has its patience from the start of the volume, and fencing by the array waits as long.
+    usual = 0 if _mapping(given, "fencing").get("reservations") is True else storage["max_pause"]
+    pause = _number(theirs, "max_pause", usual)
+    for (resource, action), factor in _WITH_THE_PAUSE.items():
+        policy["operations"][resource][action]["timeout"] += factor * (pause - storage["max_pause"])
+    polling = _number(multipath, "polling_interval", 0) or storage["multipath"]["polling_interval"]
+    storage["multipath"]["no_path_retry"] = math.ceil(pause / polling) + _RETURN
+    storage["max_pause"] = pause
+    if not pause or multipath.get("no_path_retry") is not None or monitor.get("timeout") is not None:
+        storage["failover_after"] = 0
+    return {"storage": storage, "pacemaker": policy}
+
+
+def _number(given: Mapping[str, Any], key: str, default: int) -> int:
+    """Return a number of seconds; what is none is the schema's to name."""
+    value = given.get(key)
+    return value if isinstance(value, int) and 0 <= value <= _LONGEST else default
 
 
 def _agents(given: Mapping[str, Any]) -> list[str]:
@@ -86,9 +137,11 @@ def _values(given: Mapping[str, Any], key: str) -> list[Mapping[str, Any]]:
     return [one for one in _mapping(given, key).values() if isinstance(one, Mapping)]
 
 
-def _mapping(given: Mapping[str, Any], key: str) -> Mapping[str, Any]:
-    value = given.get(key)
-    return value if isinstance(value, Mapping) else {}
+def _mapping(given: Mapping[str, Any], *keys: str) -> Mapping[str, Any]:
+    for key in keys:
+        value = given.get(key)
+        given = value if isinstance(value, Mapping) else {}
+    return given
 
 
 def _version(address: Any) -> int:

@@ -176,8 +176,9 @@ def _database(seen: Seen) -> Iterator[str]:
     yield "  database:"
     yield from _user(seen)
     memory = min(node["memory"] for node in seen.values())
+    yield "    settings:"
+    yield "      loose-character-set-collations: utf8mb3=utf8mb3_general_ci  # one collation for all tables"
     if memory >= _SMALL:
-        yield "    settings:"
         yield f"      innodb_buffer_pool_size: {memory // 2 // _GIB}G  # half of the memory"
     yield "    accounts:"
     yield "      nova:"

@@ -11,6 +11,7 @@ from typing import Any
 from hadb_core.corosync import corosync_wanted
 from hadb_core.database import db_content
 from hadb_core.errors import Invalid
+from hadb_core.fencing import redfish
 from hadb_core.pillar import account_faults, interfaces, network_faults, property_faults, setting_faults
 from hadb_core.pillar.document import layers
 from hadb_core.pillar.key_faults import missing
@@ -98,12 +99,15 @@ def _one_bmc(nodes: Mapping[str, Any]) -> Iterator[str]:
 
 def _redfish(document: Document) -> Iterator[str]:
     """Without the machine's own path the agent switches the last one that a BMC lists."""
-    if document["fencing"]["agent"] != "fence_redfish":
+    fencing = document["fencing"]
+    if fencing.get("protocol") == "redfish" and fencing["agent"] == "fence_ipmilan":
+        yield fault("hadb:fencing:agent", "is fence_ipmilan, which speaks no Redfish", "agent: fence_hadb")
+    if not redfish.is_spoken(fencing):
         return
     for name, node in document["nodes"].items():
         if "bmc" in node and "system" not in node["bmc"]:
             ask = f"curl -kL -u {node['bmc']['username']} https://{node['bmc']['address']}/redfish/v1/Systems"
-            wrong = "is missing, which fence_redfish needs"
+            wrong = "is missing, which fencing over Redfish needs"
             mended = fault(f"hadb:nodes:{name}:bmc:system", wrong, "system: /redfish/v1/Systems/1")
             yield f"{mended}, with the path that `{ask}` names"
 

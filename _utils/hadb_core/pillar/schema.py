@@ -135,6 +135,20 @@ STORAGE = record(
             "100%FREE",
             "size",
         ),
+        "max_pause": time(
+            "Longest pause of the array that is ridden out, s. `no_path_retry` and the timeouts of the resources follow it. "
+            "With `fencing:reservations` the default is 0: the second fencing level waits as long.",
+            "s",
+            0,
+            1500,
+        ),
+        "failover_after": time(
+            "A node that alone has lost its LUNs gives the database up after this time, s; 0: only after `max_pause`, "
+            "which is the default where the pillar sets `no_path_retry` or the timeout of the filesystem's monitor.",
+            "s",
+            0,
+            1500,
+        ),
         "multipath": record(
             "dm-multipath.",
             {
@@ -146,7 +160,9 @@ STORAGE = record(
                     60,
                 ),
                 "no_path_retry": number(
-                    "Polling intervals to wait without any path before I/O fails.", 0, 60
+                    "Polling intervals to wait without any path before I/O fails; follows `max_pause`.",
+                    0,
+                    1502,
                 ),
                 "fast_io_fail_tmo": time("Seconds until I/O on a lost path fails over.", "s", 1, 60),
                 "extra_wwids": listing(
@@ -221,13 +237,16 @@ VIP = record(
 )
 
 FENCING = record(
-    "Fencing by the nodes' BMCs: over IPMI, or with fence_redfish over Redfish.",
+    "Fencing by the nodes' BMCs, over IPMI or Redfish.",
     {
         "agent": choice(
             "Fence agent. fence_hadb succeeds as soon as the node is off and waits only for a rival that is alive.",
             "fence_hadb",
             "fence_ipmilan",
             "fence_redfish",
+        ),
+        "protocol": choice(
+            "What fence_hadb speaks with the BMCs; redfish needs `bmc:system`.", "ipmi", "redfish"
         ),
         "action": choice(
             "reboot: the fenced node comes back by itself. off: it stays off until a human looks.",
@@ -251,10 +270,10 @@ FENCING = record(
             600,
         ),
         "delay": time(
-            "Head start of the node with the database in a fence race, s; more than it needs to begin when it is busy.",
+            "Fencing delay of the node without the database in a split brain, s; 5 more than a BMC needs to cut the power.",
             "s",
             1,
-            30,
+            120,
         ),
         "reservations": flag(
             "Reserve the LUNs for the node with the volume (SCSI-3 persistent reservations), and fence by them where the BMC fails."
@@ -270,6 +289,12 @@ _OPERATIONS = mapping(
             "timeout": time("Time limit, s.", "s", 1, 3600),
             "interval": time("How often, s; monitors only.", "s", 1, 3600),
             "depth": number("OCF_CHECK_LEVEL of a monitor.", 0, 30),
+            "query_timeout": time(
+                "Monitor of the server: one that neither answers nor waits for its disk for so long hangs, s; default 6.",
+                "s",
+                2,
+                600,
+            ),
             "on_fail": choice(
                 "What a failure leads to.", "restart", "fence", "block", "ignore", "stop", "standby"
             ),
@@ -322,6 +347,7 @@ _PACKAGES = (
     "cluster",
     "fencing",
     "fencing_redfish",
+    "fencing_curl",
     "database_mariadb",
     "database_mysql",
     "bond",

@@ -68,7 +68,7 @@ NODE = record(
                 # IPMI 2.0, 22.30 Set User Password: 16 or 20 bytes.
                 "password": secret("Its password.", 20),
                 "system": text(
-                    "The machine's own path in its BMC, for `fencing:agent: fence_redfish`.",
+                    "The machine's own path in its BMC, for Redfish.",
                     r"^/redfish/v1/Systems/[A-Za-z0-9][A-Za-z0-9._-]*$",
                     "a path such as /redfish/v1/Systems/System.Embedded.1",
                     "/redfish/v1/Systems/1",

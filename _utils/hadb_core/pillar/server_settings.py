@@ -71,7 +71,10 @@ def matched(defaults: Mapping[str, Any], settings: Any) -> dict[str, Any]:
         return dict(defaults)
     theirs = {bare(key): value for key, value in settings.items()}
     charset, collation = theirs.get(CHARSET), theirs.get(COLLATION)
-    result = dict(defaults)
+    # What the site has set counts, however it is spelt.
+    result = {
+        key: value for key, value in defaults.items() if key in settings or theirs.get(bare(key)) is None
+    }
     if (
         isinstance(charset, str)
         and collation is None

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
 
 from hadb_core.errors import Unreadable
@@ -29,11 +31,7 @@ def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[dic
     if facts["volume"] and all(facts["luns"].get(lun["wwid"]) for lun in wanted):
         yield from _group(document, facts["volume"])
     point = document["storage"]["filesystem"]["mount_point"]
-    if facts["mount_point"]["link"]:
-        yield _reason(
-            f"{point} leads to {facts['mount_point']['link']} by a symbolic link",
-            f"make {point} a directory of its own",
-        )
+    yield from linked(point, facts["mount_point"]["link"])
     if facts["mount_point"]["foreign"]:
         yield _reason(
             f"{facts['mount_point']['foreign']} is mounted at {point}",
@@ -47,7 +45,7 @@ def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[dic
             warning=True,
         )
     for place in facts["space"]:
-        yield from _space(place, point)
+        yield from crowded(place, point)
     if facts["errors"]:
         yield _reason(
             f"the filesystem at {point} has recorded {facts['errors']} errors",
@@ -105,7 +103,37 @@ def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[d
         )
 
 
-def _space(place: Mapping[str, Any], point: str) -> Iterator[dict[str, Any]]:
+def link(point: str) -> str:
+    """Return where a symbolic link leads a mount point, ``""`` where none does."""
+    return "" if str(Path(point).resolve()) == point else str(Path(point).resolve())
+
+
+def linked(point: str, target: str) -> Iterator[dict[str, Any]]:
+    """Yield what is wrong with an answer of :func:`link`."""
+    if target:
+        yield _reason(f"{point} leads to {target} by a symbolic link", f"make {point} a directory of its own")
+
+
+def space(paths: list[str]) -> list[dict[str, Any]]:
+    """Return the percent of space and inodes in use, once for each filesystem of these paths."""
+    found: dict[int, dict[str, Any]] = {}
+    for path in paths:
+        room = os.statvfs(path)
+        # As df(1): what is kept for root is not there for the others.
+        taken = room.f_blocks - room.f_bfree
+        found.setdefault(
+            Path(path).stat().st_dev,
+            {
+                "path": path,
+                "space": used(taken + room.f_bavail, room.f_bavail),
+                "inodes": used(room.f_files, room.f_favail),
+            },
+        )
+    return list(found.values())
+
+
+def crowded(place: Mapping[str, Any], point: str) -> Iterator[dict[str, Any]]:
+    """Yield what is wrong with one answer of :func:`space`."""
     for what in ("space", "inodes"):
         used = place[what]
         if used >= _HIGH:

@@ -20,6 +20,8 @@ level=${OCF_CHECK_LEVEL:-0}
 # What agents must remember between two actions; gone after a boot, as what it speaks of.
 state=${HADB_AGENT_STATE:-/run/hadb/agents}
 mounts=${HADB_MOUNTS:-/proc/mounts}
+# There when hadb-monitor has found that only this node has lost its LUNs: nobody is to wait for them any more.
+given_up=$state/storage-given-up
 
 # log LEVEL MESSAGE...: to the system log, without waiting for it.
 log() {
@@ -91,12 +93,16 @@ bounded() {
     shift
     "$@" </dev/null >"$state/$instance.said" 2>&1 &
     bounded_pid=$!
-    if wait_for "${bounded_for}00" gone "$bounded_pid"; then
+    if wait_for "${bounded_for}00" bounded_over && gone "$bounded_pid"; then
         wait "$bounded_pid"
     else
         kill -KILL "$bounded_pid" 2>/dev/null
         return 124
     fi
+}
+
+bounded_over() {
+    gone "$bounded_pid" || { [ -e "$given_up" ] && clock && [ "$now" -ge $((wait_end - bounded_for * 100 + 200)) ]; }
 }
 
 # Tells Pacemaker that this resource has failed, in the way that it believes whatever it was told before.
@@ -144,12 +150,12 @@ shut_down() {
     case ",$1," in *,emergency_ro,* | *,shutdown,*) ;; *) false ;; esac
 }
 
-# read_only DIRECTORY: whether the filesystem that holds it takes no writes; sets $holder to where that is mounted.
+# read_only DIRECTORY: whether the filesystem that holds it takes no writes; sets $holder to where that is mounted, and $kind.
 read_only() {
-    holder='' flags=''
-    while read -r _ at _ given _; do
+    holder='' flags='' kind=''
+    while read -r _ at type given _; do
         # Of two mounts on one directory the later one counts.
-        case $1/ in "${at%/}"/*) [ ${#at} -lt ${#holder} ] || holder=$at flags=$given ;; esac
+        case $1/ in "${at%/}"/*) [ ${#at} -lt ${#holder} ] || holder=$at flags=$given kind=$type ;; esac
     done <"$mounts"
     shut_down "$flags" || case ",$flags," in *,ro,*) ;; *) false ;; esac
 }

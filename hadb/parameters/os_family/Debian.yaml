@@ -6,6 +6,7 @@ packages:
   cluster: [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents]
   fencing: [fence-agents-ipmilan]
   fencing_redfish: [fence-agents-redfish]
+  fencing_curl: [curl]
   database_mariadb: [mariadb-server, mariadb-client, openssl]
   database_mysql: [mysql-server, mysql-client]
   bond: [ifenslave]

@@ -36,7 +36,7 @@ from scenario.stage import Stage
 WEIGHTS = {
     "server killed": 3.0, "active powered off": 3.0, "active frozen": 3.0, "both heartbeat cables cut": 3.0,
     "planned switchover": 2.0, "all storage paths of the active lost": 2.0, "passive powered off": 2.0,
-    "salt applied during a failover": 2.0,
+    "salt applied during a failover": 2.0, "clients of the active lost": 2.0,
     # Chaos makes such pairs by itself.
     "array lost while the server starts": 0.0,
     "orchestration in a failover": 0.0,

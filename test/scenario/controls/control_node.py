@@ -120,7 +120,8 @@ def no_head_start(stage: Stage) -> None:
     """Nobody waits before it shoots, at BMCs that carry out what they were told whatever becomes of who told them."""
     for node in stage.lab.nodes:
         stage.lab.verb("bmc", node, "--power-off-seconds", _SLOW_BMC)
-    edit(stage, *(with_parameter(f"fence-{node}", "head_start", "0") for node in stage.lab.nodes))
+    tie = with_parameter(f"fence-{min(stage.lab.nodes)}", "tie_break", "0")
+    edit(stage, tie, *(with_parameter(f"fence-{node}", "head_start", "0") for node in stage.lab.nodes))
 
 
 def guards_itself(stage: Stage) -> None:
@@ -171,6 +172,7 @@ _queues_for_ever = on(BOTH, _QUEUE_FOR_EVER)
 
 def nothing_looks_at_the_array(stage: Stage) -> None:
     """What is written to a dead array waits for ever, and no monitor does more than look whether something is there."""
+    on(BOTH, "systemctl stop hadb-monitor")(stage)
     _queues_for_ever(stage)
     edit(stage, *(shallow(name) for name in ("db-lvm", "db-fs", "db-server")))
 

@@ -65,7 +65,7 @@ CONTROLS = (
     Control("no-system-id", "storage", "LVM of the passive node has no system ID", APPLY,
             r"hadb LVM is configured: .*lvmlocal\.conf", node.no_system_id),
     Control("dead-array-waited-for", "storage", "no_path_retry is queue, and no monitor writes or asks anything",
-            "all storage paths of the active lost", r"^I6: no answer for \d+\.\d s; the budget is 180 s$",
+            "all storage paths of the active lost", r"^I6: no answer for \d+\.\d s; the budget is 45 s$",
             node.nothing_looks_at_the_array),
     Control("start-without-an-end", "storage", "the server's start goes on when its disk is lost",
             "array lost while the server starts", r"^I6: no answer for \d+\.\d s; the budget is 180 s$",

@@ -1,6 +1,6 @@
 """The faults that a two-node database on a shared disk has to survive, merged from what other projects test.
 
-From Pacemaker's CTS, crmsh, SUSE, Azure, Red Hat, Patroni and Jepsen. After each the six invariants of ``invariants.py``
+From Pacemaker's CTS, crmsh, SUSE, Azure, Red Hat, Patroni and Jepsen. After each the invariants of ``invariants.py``
 hold. Which scenarios play a case is told by :attr:`scenario.scenario.Scenario.cases`, which other tests do by :data:`TESTS`;
 what nothing plays is not shown to work.
 """
@@ -56,7 +56,7 @@ CASES = {
     "N2": "both heartbeat cables cut: the passive node is fenced",
     "N3": "cable cut in one direction: one fenced, no livelock",
     "N4": "packets of a cable lost: no false fencing",
-    "N5": "clients' network of the active lost: moved or told",
+    "N5": "clients' network of the active lost: moved",
     "N6": "clients' network of both lost: stays",
     "N7": "VIP taken by a third host: told",
     "N8": "large packets lost on a cable: goes on",

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from scenario.formula.salt_result import changed, failed, minions
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import COLD_START, CUT_OFF, FAILOVER, Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
@@ -142,7 +142,7 @@ SCENARIOS = (
     Scenario("active powered off", power_off_active, fenced=("active",), budget=FAILOVER, cases=("A1", "S12")),
     Scenario("active frozen", freeze_active, fenced=("active",), budget=FAILOVER, cases=("A5",)),
     Scenario("one storage path of the active lost", cut_one_path, budget=LOST_PATH, cases=("S6",)),
-    Scenario("all storage paths of the active lost", cut_all_paths, fenced=("active",), budget=LOST_ARRAY, cases=("S1",)),
+    Scenario("all storage paths of the active lost", cut_all_paths, fenced=("active",), budget=CUT_OFF, cases=("S1",)),
     Scenario("passive powered off", power_off_passive, fenced=("passive",), cases=("A2",)),
     Scenario("salt applied during a failover", salt_during_failover, fenced=("active",), budget=FAILOVER, cases=("M1", "M2")),
     Scenario("both powered off and back", power_off_both, budget=COLD_START, cases=("A11", "C7")),

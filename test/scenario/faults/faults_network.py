@@ -9,7 +9,7 @@ from pathlib import Path
 from scenario.faults import announce
 from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables
 from scenario.lab import ARRAY_CARD
-from scenario.scenario import FAILOVER, Scenario
+from scenario.scenario import CUT_OFF, FAILOVER, Scenario
 from scenario.stage import Stage, clean_up, free_addresses
 from scenario.wait import until
 
@@ -23,6 +23,7 @@ _SLOW_BMC = "4"  # seconds
 _PINGS = "sysctl -q -w net.ipv4.icmp_echo_ignore_all={dropped}"
 # Seconds that both nodes are without their clients' network.
 _AWAY = 30.0
+_FLAPS, _DOWN, _UP = 4, 12.0, 4.0
 _ANNOUNCE = Path(announce.__file__)
 _HELPER = "/usr/libexec/heartbeat/send_arp -i 200 -r 5 {card} {address} auto not_used not_used"
 
@@ -69,15 +70,36 @@ def lose_packets_of_the_last_cable(stage: Stage) -> None:
 
 
 def lose_clients(stage: Stage) -> None:
-    """The active node loses the network of its clients, of Salt and of its peer's BMC: it stays, and the cluster tells.
+    """The active node loses the network of its clients, of Salt and of its peer's BMC, and keeps its carrier: the database moves."""
+    stage.lab.verb("cut", "mgmt", stage.active)
+    stage.wait_home(stage.passive)
+    _reconnect(stage, *stage.lab.fences)
 
-    A lost link moves nothing (docs/decisions/0060). What tells is the device that fences the peer.
-    """
-    lab, device = stage.lab, f"fence-{stage.passive}"
-    lab.verb("cut", "mgmt", stage.active)
-    until(lambda: stage.failed(device, stage.active), TOLD_SECONDS, "nobody tells that the network is lost", POLL)
-    assert stage.home(stage.passive) == stage.active, "the database moved"
-    _reconnect(stage, device)
+
+def lose_carrier(stage: Stage) -> None:
+    """The active node's NIC in the client network goes down: the database moves."""
+    lab, switch = stage.lab, f"ip link set {stage.lab.vip['interface']}"
+    lab.ask(stage.active, f"{switch} down")
+    try:
+        stage.wait_home(stage.passive)
+    finally:
+        lab.ask(stage.active, f"{switch} up")
+    _reconnect(stage, *lab.fences)
+
+
+def flap(stage: Stage) -> None:
+    """The active node's link to its clients comes and goes; then its peer's fails too: one move, and none back."""
+    lab = stage.lab
+    for _ in range(_FLAPS):
+        lab.verb("cut", "mgmt", stage.active)
+        time.sleep(_DOWN)
+        lab.verb("heal", "mgmt", stage.active)
+        time.sleep(_UP)
+    stage.wait_home(stage.passive)
+    lab.verb("cut", "mgmt", stage.passive)
+    time.sleep(_AWAY)
+    assert stage.home(stage.passive) == stage.passive, "the database went back to a link that flaps"
+    _reconnect(stage, *lab.fences)
 
 
 def lose_all_clients(stage: Stage) -> None:
@@ -126,7 +148,7 @@ def lose_long_packets(stage: Stage) -> None:
 
 
 def lose_announcement(stage: Stage) -> None:
-    """A planned switchover of which the clients' machine hears nothing: it goes on asking the old node, and finds out itself."""
+    """A planned switchover of which the clients' machine hears nothing: it learns of it from the new node's own questions."""
     lab = stage.lab
     lab.verb("cut", "mgmt", stage.passive, "--announces", lab.vip["address"])
     lab.ask(stage.active, f"crm node standby {stage.active}")
@@ -158,8 +180,9 @@ SCENARIOS = (
     Scenario("both cables cut in one direction", cut_one_way, fenced=("passive",), cases=("N3",)),
     Scenario("both cables cut, pings are dropped", cut_where_pings_are_dropped, fenced=("passive",), cases=("N2", "F5")),
     Scenario("packets of a heartbeat cable lost", lose_packets, cases=("N4",)),
-    Scenario("clients of the active lost", lose_clients, budget=TOLD_SECONDS + FAILOVER, explained=DEVICES, cases=("N5",),
-             eyes="san1"),
+    Scenario("clients of the active lost", lose_clients, budget=CUT_OFF, explained=DEVICES, cases=("N5",), eyes="san1"),
+    Scenario("carrier of the active lost", lose_carrier, budget=CUT_OFF, explained=DEVICES, cases=("N5",), eyes="san1"),
+    Scenario("link of the active flaps", flap, budget=FAILOVER, explained=DEVICES, cases=("N5",), eyes="san1"),
     Scenario("clients of both lost", lose_all_clients, budget=_AWAY + FAILOVER, explained=DEVICES, cases=("N6",), eyes="san1"),
     Scenario("virtual address taken by a third machine", take_address, budget=2 * FAILOVER, cases=("N7",)),
     Scenario("packets of the last heartbeat cable lost", lose_packets_of_the_last_cable, cases=("N4",)),

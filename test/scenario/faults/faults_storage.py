@@ -14,16 +14,16 @@ from scenario.stage import Stage, bad_paths, forget
 from scenario.wait import until
 
 _USER = "hadb-test-user"
-# Seconds until both nodes have tried to start without the array: I/O fails, the active one is fenced and boots, and
+# Seconds until both nodes have tried to start without the array: I/O fails after hadb:storage:max_pause, the active one is fenced and boots, and
 # each waits a third of the start's 90 s for its paths.
-_BOTH_REFUSE = 240.0
-_WITHOUT_ARRAY = 300.0
+_BOTH_REFUSE = 360.0
+_WITHOUT_ARRAY = 420.0
 # Seconds from the array's return to the next answer: paths come back, a node looks at its LUNs, and the database starts.
 _SEEN_AGAIN = 60.0
 # Seconds until the deep monitor of the volume has come round, its node was fenced, and has booted.
 _STOLEN = 240.0
 _THIEF = "thief"
-# Seconds that the array stands still: iSCSI notices after 5, paths fail after 10, I/O after 20.
+# Seconds that the array stands still: iSCSI notices after 5, paths fail after 10.
 _HANG = 8.0
 # Milliseconds that each read, write and flush takes longer, and for how many seconds. A commit is two of them, and the
 # client gives one a second.
@@ -58,7 +58,7 @@ def cut_paths_of_passive(stage: Stage) -> None:
 
 
 def cut_paths_of_both(stage: Stage) -> None:
-    """Both nodes lose the array for longer than a start waits: the database is stopped, nobody is fenced twice, and it starts by
+    """Both nodes lose the array for longer than they ride out: the database is stopped, nobody is fenced twice, and it starts by
     itself when the array is back."""
     lab = stage.lab
     for network in ("san1", "san2"):

@@ -15,6 +15,8 @@ from scenario.faults import (
     faults_formula,
     faults_network,
     faults_node,
+    faults_patience,
+    faults_serving,
     faults_settings,
     faults_storage,
     faults_takeover,
@@ -23,10 +25,11 @@ from scenario.faults import (
 )
 from scenario.scenario import Scenario
 
-# `make test` plays all of faults.py but these, which take two minutes each beside its other tests.
-LONG = frozenset(("salt applied during a failover", "both powered off and back"))
-# Of the others it plays those that show a further case in 22 seconds at most: at least 30 cases in a quarter of an hour.
+# `make test` plays all of faults.py but these: two take two minutes each beside its other tests, the third is played with slow BMCs.
+LONG = frozenset(("salt applied during a failover", "both powered off and back", "both heartbeat cables cut"))
+# Of the others it plays the first two, and those that show a further case in 22 seconds at most: at least 30 cases in all.
 ALSO = frozenset((
+    "clients of the active lost", "split brain, slow bmcs",
     "server hung", "server hangs when it is to stop", "server killed again and again", "data directory full",
     "second server started on the passive", "active frozen for a moment", "active without processor time",
     "active out of memory", "root filesystem of the active full", "volume taken by hand on the passive", "pacemakerd killed",
@@ -38,6 +41,7 @@ _OTHERS: tuple[Scenario, ...] = (
     *faults_network.SCENARIOS, *faults_takeover.SCENARIOS, *faults_fencing.SCENARIOS, *faults_forged.SCENARIOS,
     *faults_formula.SCENARIOS, *faults_settings.SCENARIOS,
     *faults_address.SCENARIOS, *faults_bmc.SCENARIOS, *faults_unfit.SCENARIOS, *faults_upgrade.SCENARIOS,
+    *faults_patience.SCENARIOS, *faults_serving.SCENARIOS,
 )  # fmt: skip
 # `make test` plays the first ones, `make faults` all.
 FIRST: tuple[Scenario, ...] = (

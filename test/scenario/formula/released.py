@@ -15,6 +15,7 @@ from xml.etree import ElementTree
 from scenario.lab import CHECKOUT
 
 COMMIT = "90c44c6"
+COMMITS = (COMMIT, "1c51678")
 # The lab's front end pushes the formula of this folder instead of its own.
 _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_modules", "_states", "_runners", "_utils")
@@ -24,6 +25,9 @@ CHANGES = {
     r"/ord-vip-[^/]+: .* kind=Mandatory .* -> .* kind=Optional ": "the order of an address and the server is optional",
     r"-transition-delay: absent -> ": "a lost node is dealt with after a tenth of a second",
     r"/vip-[^/]+-meta_attributes(/.*migration-threshold)?: absent -> ": "an address has the migration-threshold INFINITY",
+    r"/db-(lvm|fs|server)-(start|stop|monitor)-\d+s: ": "`hadb:storage:max_pause`",
+    r"-(head_start|tie_break|pcmk_(off|reboot)_timeout|stonith-timeout): ": "`hadb:fencing:delay`",
+    r"stonith-max-attempts": "`stonith-max-attempts`",
 }
 
 

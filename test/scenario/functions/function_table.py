@@ -58,6 +58,7 @@ BY_THE_FORMULA: dict[str, tuple[str, str]] = {
     "hadb.work_found": ("hadb.orch", "hadb there is something to do"),
     "hadb_unit.enabled": ("hadb.corosync.service", "hadb corosync starts at boot"),
     "hadb_unit.running": ("hadb.storage.blk_availability", "hadb volumes are deactivated at shutdown"),
+    "hadb_unit.told": ("hadb.fencing.power_key", "hadb logind knows of the power key"),
     "halvm.formatted": ("hadb.cluster.filesystem", "hadb filesystem is made"),
     "halvm.lv_present": ("hadb.cluster.volume", "hadb logical volume is present"),
     "halvm.mounted": ("hadb.cluster.filesystem", "hadb filesystem is mounted for the once-only steps"),

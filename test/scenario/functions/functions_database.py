@@ -34,6 +34,7 @@ CONTENT = (
          lambda a, k: a["mounted"] and a["signs"] == ["mysql/global_priv.frm"] and a["owner"] == 3306 and not a["partial"]),
     Call("dbinstance.health", ACTIVE, {}, lambda a, k: a["ok"] and not a["upgrade_due"] and "MariaDB" in a["version"]),
     Call("dbinstance.durability", ACTIVE, {}, lambda a, k: a["safe"] and a["faults"] == []),
+    Call("dbinstance.drain", ACTIVE, {}, lambda a, k: a is None),
     Call("dbinstance.upgrade", ACTIVE, {}, lambda a, k: a is False),
     Call("dbinstance.pending", ACTIVE, {}, lambda a, k: a == {}),
     Call("dbinstance.settle", ACTIVE, {}, lambda a, k: list(a["done"]) == ["max_connections"] and a["left"] == {},

@@ -23,7 +23,7 @@ _NOISE = re.compile(
     r"|(?:^|: )Starting Pacemaker (?!\d)|successfully started and accepting connections|Fencer successfully connected"
     r"|wants to fence|Requesting that \S+ perform|please run \"crm_verify"
     # The controller says the same of a node.
-    r"|^(?:based|attrd|fenced): (?:Node \S+ state is now|Removed \d+ inactive)|^attrd: (?:Setting #|.*attribute writer)"
+    r"|^(?:based|attrd|fenced): (?:Node \S+ state is now|Removed \d+ inactive)|^attrd: (?:Setting (?:#|hadb-(?:clients|reach))|.*attribute writer)"
     # Corosync: what it has loaded, and what the lines beside it say as well.
     r"|Service engine loaded|server name:|built-in features|totemknet initialized|Initializing transport|crypto_\w+\.so"
     r"|Configur(?:ing|ed) link|pmtud:|Resetting MTU|\[WD |Using quorum provider|Sync (?:members|joined|left)"

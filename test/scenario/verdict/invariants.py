@@ -1,14 +1,15 @@
-"""The six invariants of every scenario: pure functions from records to findings; no findings means that it held.
+"""The invariants of every scenario: pure functions from records to findings; no findings means that it held.
 
 The numbers I1 to I6 are those of the reliability goals: no acknowledged write lost, never two owners, data
-intact, the expected node fenced and no other, the cluster whole again, the outage within its budget.
+intact, the expected node fenced and no other, the cluster whole again, the outage within its budget. I7: no client hangs. I8: the status is true.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import combinations
+from typing import Any, NamedTuple
 
 from scenario.client.client_log import ClientLog
 from scenario.verdict import events
@@ -23,6 +24,18 @@ _SHOWN = 10
 BLIND_SECONDS = 3.0
 # How findings begin that say no more than that nobody knows, or that follow from a cluster that is not whole.
 BLIND, NOT_WRITABLE = "I2: nobody looked", "I3: the filesystem is not mounted writable"
+UNSERVED_SECONDS = 15.0
+# The client needs a moment to find a database that is back.
+_NOTICED_SECONDS = 2.0
+
+
+class Told(NamedTuple):
+    """What a node's ``hadb-status`` said, and from when to when it was asked."""
+
+    node: str
+    began: float
+    ended: float
+    line: str
 
 
 def no_acknowledged_write_lost(log: ClientLog, present: Collection[int]) -> list[str]:
@@ -170,6 +183,22 @@ def outage_within(log: ClientLog, end: float, budget: float) -> list[str]:
         return ["I6: the client never got an answer"]
     gap = log.longest_gap(end)
     return [f"I6: no answer for {gap.seconds:.1f} s; the budget is {budget:g} s"] if gap.seconds > budget else []
+
+
+def no_client_hangs(attempts: Iterable[Mapping[str, Any]], workers: int, since: float) -> list[str]:
+    """I7: each pooled client has been served after a moment."""
+    served = {one["worker"] for one in attempts if one["ended"] > since and not one["error"]}
+    return [f"I7: {workers - len(served)} of {workers} pooled clients hang"] if len(served) < workers else []
+
+
+def status_true(log: ClientLog, told: Iterable[Told]) -> list[str]:
+    """I8: no node said OK while the client had been without service for 15 s."""
+    return [
+        f"I8: {one.node} said at {one.began:.1f}, without service for {UNSERVED_SECONDS:g} s: {one.line}"
+        for one in told
+        if one.line.startswith("OK")
+        and not any(one.began - UNSERVED_SECONDS < at < one.ended + _NOTICED_SECONDS for at in log.acked.values())
+    ]
 
 
 def _some(numbers: Sequence[int]) -> str:

@@ -80,7 +80,7 @@ def test_hung_server_is_judged_by_itself_and_the_baseline_is_said_to_never_notic
 
 
 def test_ratio_to_an_outage_that_was_cut_short_is_an_upper_bound() -> None:
-    (row,) = rows(measured("storage", [30.0], [None]))
+    (row,) = rows(measured("cables", [15.0], [None]))
     assert (row.checks[0].value, row.verdict) == ("<0.25", PASS)
 
 

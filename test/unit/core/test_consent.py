@@ -53,7 +53,7 @@ def changes(monkeypatch, tmp_path):
     nodes.settings["backup"]["directory"] = "/backup"
 
     def ask(minions, function, **how):
-        if function in READS or how["arg"] == [["cluster", "takeover"]]:
+        if function in READS or how["arg"] in ([["cluster", "takeover"]], [["unfit"]]):
             return nodes.cmd(minions, function, **how)
         raise Read if function.startswith(ONLY_READS) or (how["kwarg"] or {}).get("test") else Changed
 

@@ -37,6 +37,7 @@ class Operator:
             pacemaker_takeover=both(READY),
             pacemaker_settled=both(SETTLED),
             file_remove=both(True),
+            dbinstance_drain=both(None),
             test_ping=both(True),
             pacemaker_fence=both([{"target": "db2", "status": "success"}]),
         )
@@ -95,6 +96,28 @@ def test_a_node_that_cannot_take_over_is_refused_before_anything_stops(operator:
         assert "crm resource clear db" in refused["error"]
     assert operator.done == []
     assert operator.runner.switchover(force=True)["result"] == "db2 has the database"
+
+
+def test_what_only_verify_has_found_yet_refuses_a_move_too(operator: Operator) -> None:
+    older = {"found": "the database server is 10.11, but the data is of 11.8", "remedy": "upgrade it"}
+    operator.nodes.answers["hadb_facts"]["db2"]["unfit"] = [{**older, "warning": True}]
+    assert "result" in operator.runner.switchover(test=True)
+    operator.nodes.answers["hadb_facts"]["db2"]["unfit"] = [older]
+    assert older["found"] in operator.runner.switchover()["error"]
+    assert operator.done == []
+
+
+def test_a_long_transaction_refuses_a_move_unless_it_is_forced(operator: Operator) -> None:
+    operator.nodes.answers["dbinstance_drain"] = both({"ret": "ERROR: would have to roll back", "retcode": 1})
+    for how in ({}, {"test": True}):
+        assert "would have to roll back" in operator.runner.switchover(**how)["error"]
+    assert operator.done == []
+    assert "outage" in operator.runner.switchover(force=True)
+
+
+def test_a_stop_that_was_a_kill_is_told(operator: Operator) -> None:
+    operator.nodes.answers["pacemaker_move"] = both({**SETTLED, "killed": True})
+    assert "the server on db1 did not stop in time" in operator.runner.switchover()["warning"]
 
 
 def test_a_test_changes_nothing(operator: Operator) -> None:

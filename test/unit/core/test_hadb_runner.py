@@ -320,7 +320,10 @@ def test_minions_may_have_other_names_than_their_nodes(master):
 def test_every_proof_is_made_and_said_to_hold(master):
     master.facts = whole()
     assert master.runner.verify() == dict.fromkeys(proofs.TOPICS, "proven")
-    assert set(master.topics[0][0]) == {topic for topics in proofs.TOPICS.values() for topic in topics}
+    assert set(master.topics[0][0]) == {
+        "takeover",
+        *(one for topics in proofs.TOPICS.values() for one in topics),
+    }
 
 
 def test_a_proof_that_does_not_hold_is_told_beside_the_others_and_ends_salt_run_with_1(master):
@@ -425,7 +428,12 @@ def test_a_node_that_could_not_take_over_ends_salt_run_with_1(master):
 def test_a_standby_on_purpose_is_said_once_and_is_no_failure(master):
     master.facts = whole()
     master.facts["db2"]["unfit"] = [
-        {"found": "the node is in standby", "remedy": "`crm node online db2`", "warning": False}
+        {
+            "code": "standby",
+            "found": "the node is in standby",
+            "remedy": "`crm node online db2`",
+            "warning": False,
+        }
     ]
     for node in ("db1", "db2"):
         known = master.facts[node]["cluster"]

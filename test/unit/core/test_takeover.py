@@ -10,9 +10,14 @@ from facts import cluster
 from inline_snapshot import snapshot
 
 from hadb_core.findings import report
-from hadb_core.orch.takeover import badness, code, findings, headline, warnings
+from hadb_core.orch.takeover import badness, code, findings, headline, of_service, warnings
 
-STANDBY = {"found": "the node is in standby", "remedy": "`crm node online db2`", "warning": False}
+STANDBY = {
+    "code": "standby",
+    "found": "the node is in standby",
+    "remedy": "`crm node online db2`",
+    "warning": False,
+}
 PATH = {"found": "LUN 3600 has 1 of 2 paths", "remedy": "`multipath -ll`", "warning": True}
 BMC = {"found": "its BMC knows another password", "remedy": "correct it", "for": "db1"}
 
@@ -117,11 +122,34 @@ def test_a_stopped_device_of_another_kind_is_not_called_a_bmc():
 
 
 def test_a_pair_without_a_good_backup_is_told_in_the_first_line():
-    told = {**READY, "findings": [{"code": "backup-missing", "found": "no backup", "remedy": "make one"}]}
+    told = {
+        **READY,
+        "findings": [
+            {"code": "backup-missing", "severity": "warning", "found": "no backup", "remedy": "make one"}
+        ],
+    }
     assert (
         headline(cluster(), "db1", told, [])
         == "WARNING: database on db1, db2 can take over; no backup: make one"
     )
+
+
+def test_a_database_that_runs_and_does_not_serve_is_down_for_status_and_verify():
+    stalled = {
+        "code": "commits-stalled",
+        "severity": "down",
+        "node": "db1",
+        "found": "commits wait",
+        "remedy": "look",
+    }
+    told = {**READY, "ready": False, "findings": [stalled]}
+    assert (
+        headline(cluster(), "db1", told, [])
+        == "DOWN: database on db1, but clients are not served: commits wait; look"
+    )
+    facts = {node: {"takeover": told} for node in ("db1", "db2")}
+    assert report(of_service(facts, "down")) == "db1, commits-stalled: commits wait. What to do: look"
+    assert warnings(facts) == []
 
 
 def test_lines_have_the_exit_codes_of_nagios_and_a_stopped_database_is_the_worst():

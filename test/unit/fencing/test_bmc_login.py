@@ -122,7 +122,7 @@ def test_a_bmc_that_answers_no_login_has_refused_nothing(monkeypatch, tmp_path):
     bmc.dead = True
     with pytest.raises(CommandFailed):
         bmc.module(monkeypatch, tmp_path).cipher_zero_refused(ADDRESS)
-    assert len(bmc.asked) == 1
+    assert [argv[argv.index("-N") + 1] for argv in bmc.asked] == ["2", "6"], "two logins, and no stranger"
 
 
 @pytest.mark.parametrize("answers", [True, False])

@@ -66,7 +66,7 @@ def test_each_cause_names_the_value_and_the_pillar_line() -> None:
             ),
             "silent": (
                 "the BMC does not answer",
-                "check its cable and `hadb:nodes:db2:bmc:address`, and that IPMI over LAN is enabled in the BMC; one that speaks only Redfish needs `hadb:fencing:agent: fence_redfish` and `hadb:nodes:db2:bmc:system`",
+                "check its cable and `hadb:nodes:db2:bmc:address`, and that IPMI over LAN is enabled in the BMC; one that speaks only Redfish needs `hadb:fencing:protocol: redfish` and `hadb:nodes:db2:bmc:system`",
             ),
         }
     )

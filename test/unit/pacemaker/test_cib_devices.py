@@ -81,10 +81,10 @@ def test_two_nodes_that_have_lost_each_other_do_not_switch_each_other_off() -> N
     first, second = (
         facts(primitive(wanted(site("strip")), f"fence-{node}-strip")) for node in ("db1", "db2")
     )
-    assert (first.get("param pcmk_delay_base"), second.get("param pcmk_delay_base")) == ("db1:5s", None)
+    assert (first.get("param pcmk_delay_base"), second.get("param pcmk_delay_base")) == ("db1:20s", None)
     # Without hadb's agent in front Pacemaker itself gives the node with the database the head start.
     without = wanted(alone("strip"))
-    assert without.properties["priority-fencing-delay"] == "5s"
+    assert without.properties["priority-fencing-delay"] == "20s"
     assert "param pcmk_delay_base" not in facts(primitive(without, "fence-db1-strip"))
 
 

@@ -53,7 +53,7 @@ def test_each_node_is_fenced_by_its_bmc_first_and_by_the_array_after_it():
 
 
 def test_agents_of_both_levels_know_the_same_keys_and_the_second_waits_longer_than_the_first_is_patient():
-    found = wanted(ON)
+    found = wanted(document(storage={"multipath": {"no_path_retry": 2}}, fencing={"reservations": True}))
     volume, device = params(found, "db-lvm"), params(found, DEVICE)
     keys = f"db1={reservation.key('nova-db', 'db1')} db2={reservation.key('nova-db', 'db2')}"
     assert volume["reservation_keys"] == device["reservation_keys"] == keys

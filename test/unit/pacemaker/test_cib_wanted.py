@@ -76,7 +76,7 @@ def test_the_stock_agents_get_what_they_always_got():
     before = wanted(captured())
     for name in ("db-lvm", "db-fs", "vip-nova", "db-server", "fence-db1"):
         assert params(found, name) == params(before, name)
-    assert found.properties.items() >= {"stonith-timeout": "120s", "priority-fencing-delay": "5s"}.items()
+    assert found.properties.items() >= {"stonith-timeout": "120s", "priority-fencing-delay": "20s"}.items()
 
 
 def test_hadbs_agents_are_told_the_same_place_as_the_stock_ones():
@@ -121,13 +121,20 @@ def test_an_off_of_fence_ipmilan_has_half_the_time_of_its_reboot():
 
 
 @pytest.mark.parametrize("action", ["reboot", "off"])
-@pytest.mark.parametrize(("fencing", "limit"), [({}, 40), ({"delay": 30}, 65), ({"timeout": 90}, 110)])
+@pytest.mark.parametrize(("fencing", "limit"), [({}, 105), ({"delay": 30}, 125), ({"timeout": 90}, 175)])
 def test_fence_hadb_has_time_for_the_question_the_head_start_and_the_command(action, fencing, limit):
     found = wanted(document(fencing={"action": action, **fencing}))
     told = params(found, "fence-db1")
     assert told["pcmk_reboot_timeout"] == told["pcmk_off_timeout"] == f"{limit}s"
     assert found.properties["stonith-timeout"] == f"{limit}s"
-    assert limit == 15 + int(told["head_start"]) + int(told["power_timeout"])
+    assert limit == 45 + sum(int(told[name]) for name in ("head_start", "tie_break", "power_timeout"))
+    assert "tie_break" not in params(found, "fence-db2")
+
+
+def test_the_patience_of_the_servers_monitor_is_no_parameter_whose_change_restarts_it():
+    found = wanted(document(pacemaker={"operations": {"server": {"monitor": {"query_timeout": 20}}}}))
+    assert params(found, "db-server") == params(wanted(document()), "db-server")
+    assert by_id(found, "db-server-monitor-5s-instance_attributes-query_timeout").get("value") == "20"
 
 
 def test_a_monitor_of_a_bmc_is_patient_with_either_agent(chosen):
@@ -234,7 +241,7 @@ def test_a_property_that_says_what_hadb_needs_anyway_is_taken():
         (
             {"operations": {"vip": {"monitor": {"timout": 3}}}},
             snapshot(
-                "hadb:pacemaker:operations:vip:monitor: unknown setting 'timout'; there are depth, interval, on_fail, timeout"
+                "hadb:pacemaker:operations:vip:monitor: unknown setting 'timout'; there are depth, interval, on_fail, query_timeout, timeout"
             ),
         ),
         (
@@ -359,8 +366,8 @@ def test_every_fault_of_properties_and_operations_is_told() -> None:
         (
             "hadb:pacemaker:properties:stonith-enabled: hadb sets this property itself, from other keys. Remove the line",
             "hadb:pacemaker:properties:my-password: unknown cluster property 'my-password': Pacemaker ignores it without a word. Check the spelling",
-            "hadb:pacemaker:operations:vip:monitor-x: unknown setting 'a'; there are depth, interval, on_fail, timeout",
-            "hadb:pacemaker:operations:vip:monitor-x: unknown setting 'b'; there are depth, interval, on_fail, timeout",
+            "hadb:pacemaker:operations:vip:monitor-x: unknown setting 'a'; there are depth, interval, on_fail, query_timeout, timeout",
+            "hadb:pacemaker:operations:vip:monitor-x: unknown setting 'b'; there are depth, interval, on_fail, query_timeout, timeout",
             "hadb:pacemaker:operations:vip:monitor-x: has the same interval as monitor. Pacemaker runs only one monitor for each interval: choose another",
             "hadb:pacemaker:operations:vip:stop-0: has the same interval as stop. Pacemaker runs only one stop for each interval: choose another",
         )

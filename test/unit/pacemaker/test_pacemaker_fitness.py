@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from hadb_core.notices import read
 from hadb_core.notices import value as attribute
-from hadb_core.pacemaker.takeover_obstacles import of_itself
 
 FILES = Path(__file__).resolve().parents[3] / "hadb/files"
 LUNS = ("360014051000000000000000000000000", "360014051000000000000000000000001")
@@ -97,12 +97,12 @@ def test_a_node_that_could_run_the_database_is_fit_and_says_so_privately(node: N
 
 def test_a_lun_that_is_gone_is_named(node: Node) -> None:
     (node.disks / f"dm-uuid-mpath-{LUNS[0]}").unlink()
-    assert node.tells()[-1].startswith(f"LUN {LUNS[0]} is not there; `multipath -ll`")
+    assert node.tells()[-1].startswith(f"[storage-stalled] LUN {LUNS[0]} is not there; `multipath -ll`")
 
 
 def test_a_lun_without_a_path_that_works_is_named(node: Node) -> None:
     node.program("dd", "#!/bin/sh\ncase $1 in *wwn-*) exit 1 ;; esac\n")
-    assert node.tells()[-1].startswith(f"LUN {LUNS[1]} cannot be read; ")
+    assert node.tells()[-1].startswith(f"[storage-stalled] LUN {LUNS[1]} cannot be read; ")
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,8 @@ def test_what_would_keep_the_server_from_starting_is_named_with_its_remedy(
     node: Node, harm: Callable[[Node], object], told: str
 ) -> None:
     harm(node)
-    found, _, remedy = node.tells()[-1].partition("; ")
+    ((code, found, remedy),) = read(node.tells()[-1])
+    assert f"`{code}`" in (FILES.parents[1] / "docs/runbook.md").read_text()
     assert found == told.format(home=node.home)
     assert "`" in remedy
 
@@ -170,10 +171,8 @@ def test_the_server_that_is_asked_has_not_the_name_of_one(node: Node) -> None:
 
 def test_what_a_node_tells_is_an_obstacle_unless_it_is_fit() -> None:
     told = attribute('name="hadb-fitness" host="db2" value="LUN 36 is not there; `multipath -ll` there"\n')
-    assert of_itself(told) == [("LUN 36 is not there", "`multipath -ll` there")]
-    assert (
-        of_itself(attribute('name="hadb-fitness" host="db2" value="fit"')) == of_itself(attribute("")) == []
-    )
+    assert read(told) == [("not-ready", "LUN 36 is not there", "`multipath -ll` there")]
+    assert read(attribute('name="hadb-fitness" host="db2" value="fit"')) == read(attribute("")) == []
 
 
 def test_what_a_node_knows_is_there_for_node_exporter_where_that_is_installed(node: Node) -> None:
@@ -214,7 +213,7 @@ def test_a_start_that_lacked_its_luns_is_tried_again_once_they_are_there(node: N
     asked, mark = _counts(node, "INFINITY"), node.home / "state/db-lvm.delayed"
     mark.touch()
     (node.disks / f"dm-uuid-mpath-{LUNS[0]}").rename(node.home / "away")
-    assert node.tells()[-1].startswith("LUN")
+    assert node.tells()[-1].startswith("[storage-stalled]")
     assert mark.exists()
     assert not asked.exists()
     (node.home / "away").rename(node.disks / f"dm-uuid-mpath-{LUNS[0]}")

@@ -8,9 +8,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from command_queue import MON, QUERY, Commands
+from command_queue import QUERY, Commands
 from inline_snapshot import snapshot
 
+from hadb_core import notices
 from hadb_core.errors import HadbError
 from hadb_core.pacemaker.cib_simulation import Action
 from hadb_core.pacemaker.cib_status import status, stopped
@@ -19,7 +20,6 @@ from hadb_core.pacemaker.takeover_obstacles import failure_timeout, left_behind,
 Real = Callable[[str], str]
 SIMULATE = ["crm_simulate", "--simulate"]
 FITNESS = ["attrd_updater", "--query", "--name", "hadb-fitness", "--node", "db2"]
-SERVICE = ["attrd_updater", "--query", "--name", "hadb-service", "--node", "db1"]
 
 
 def at(node: str, module: SimpleNamespace, monkeypatch: pytest.MonkeyPatch, saved: str = "") -> None:
@@ -37,7 +37,7 @@ def test_pacemaker_is_asked_what_becomes_of_the_loss(
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(
         SIMULATE, out=real("crm_simulate-takeover")
     )
-    commands.expect(FITNESS, code=6).expect(SERVICE, code=6)
+    commands.expect(FITNESS, code=6)
     assert module.takeover() == {
         "ready": True,
         "active": "db1",
@@ -57,9 +57,28 @@ def test_a_node_that_says_it_sees_no_lun_is_not_ready(
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(
         SIMULATE, out=real("crm_simulate-takeover")
     )
-    commands.expect(FITNESS, out='name="hadb-fitness" host="db2" value="LUN 36 is not there"').expect(SERVICE)
+    commands.expect(FITNESS, out='name="hadb-fitness" host="db2" value="LUN 36 is not there"')
     answer = module.takeover()
     assert not answer["ready"] and [one["found"] for one in answer["obstacles"]] == ["LUN 36 is not there"]
+
+
+@pytest.mark.parametrize(
+    ("said", "code", "severity"),
+    [
+        ("[commits-stalled] commits stand still; look", "commits-stalled", "down"),
+        ("", "monitor-stopped", "warning"),
+    ],
+)
+def test_what_the_active_nodes_monitor_tells_counts_and_so_does_its_silence(
+    module, commands, real, monkeypatch, tmp_path, said, code, severity
+) -> None:
+    monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path))
+    commands.expect_status(real).expect(QUERY, out=real("cib-running"))
+    commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, out='value="fit"')
+    for node, value in (("db2", "ok"), ("db1", said)):
+        commands.expect([*FITNESS[:3], "hadb-service", "--node", node], out=f'value="{value}"')
+    (finding,) = module.takeover()["findings"]
+    assert (finding["node"], finding["code"], finding["severity"]) == ("db1", code, severity)
 
 
 def test_a_node_says_in_one_line_how_things_are(
@@ -67,9 +86,7 @@ def test_a_node_says_in_one_line_how_things_are(
 ) -> None:
     for _ in range(2):
         commands.expect_status(real).expect(QUERY, out=real("cib-running"))
-    commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, code=6).expect(
-        SERVICE, code=6
-    )
+    commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, code=6)
     assert module.headline() == "OK: database on db1, db2 can take over"
     commands.expect(QUERY, code=102)
     assert module.headline().startswith(
@@ -99,8 +116,8 @@ def test_everything_that_is_held_is_told_with_its_command(held: ET.Element, real
     found = obstacles(held, status(real("crm_mon-held")), ["db-lvm", "vip-glance"], "db", "db2")
     assert [tuple(one) for one in found] == snapshot(
         [
-            ("the node is in standby", "`crm node online db2`"),
-            ("db is banned from db2 (cli-ban-db-on-db2)", "`crm resource clear db`"),
+            ("standby", "the node is in standby", "`crm node online db2`"),
+            ("held", "db is banned from db2 (cli-ban-db-on-db2)", "`crm resource clear db`"),
         ]
     )
 
@@ -146,8 +163,13 @@ def test_what_has_failed_as_often_as_it_may_is_told_with_the_last_reason(
     left = ["db-lvm", "db-fs", "db-server", "vip-nova"]
     assert [tuple(one) for one in obstacles(held, state, left, "", "db2")][-2:] == snapshot(
         [
-            ("db-lvm has failed there", "mend that, then `crm resource cleanup db-lvm db2`"),
             (
+                "resource-failed",
+                "db-lvm has failed there",
+                "mend that, then `crm resource cleanup db-lvm db2`",
+            ),
+            (
+                "resource-failed",
                 "db-server has failed there (the disk is full)",
                 "mend that, then `crm resource cleanup db-server db2`",
             ),
@@ -179,7 +201,6 @@ def test_a_reason_that_is_not_known_is_still_an_obstacle(running: ET.Element, re
 
 def expect_unfit(commands: Commands, real: Real) -> None:
     commands.expect_status(real).expect(QUERY, out=real("cib-running"))
-    commands.expect(QUERY, out=real("cib-running")).expect(MON, out=real("crm_mon-running"))
     commands.expect(QUERY, out=real("cib-running")).expect(SIMULATE, out=real("crm_simulate-takeover"))
     commands.expect(QUERY, out=real("cib-running"))
 

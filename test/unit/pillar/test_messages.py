@@ -518,7 +518,7 @@ REFUSED = [
         "{server: [mariadb-server]}",
         snapshot(
             [
-                "hadb:packages:server: unknown key; remove it. Known here: backup, base, bond, cluster, database_mariadb, database_mysql, fencing, fencing_redfish, reservations, storage"
+                "hadb:packages:server: unknown key; remove it. Known here: backup, base, bond, cluster, database_mariadb, database_mysql, fencing, fencing_curl, fencing_redfish, reservations, storage"
             ]
         ),
     ),

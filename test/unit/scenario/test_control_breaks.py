@@ -62,7 +62,7 @@ def changed_by(change: Change) -> tuple[list[str], list[str]]:
         (control_cib.with_property("stonith-enabled", "false"), "('value', 'true')", "('value', 'false')"),
         (control_cib.with_property("no-quorum-policy", "ignore"), "('value', 'stop')", "('value', 'ignore')"),
         (control_cib.with_default("resource-stickiness", "0"), "('value', '1000')", "('value', '0')"),
-        (control_cib.with_parameter("fence-db2", "head_start", "0"), "('value', '5')", "fence-db2-instance_attributes-head_start"),
+        (control_cib.with_parameter("fence-db2", "head_start", "0"), "('value', '20')", "fence-db2-instance_attributes-head_start"),
         (control_cib.fencing_at_failure("db-server"), "db-server-monitor-5s", "('on-fail', 'fence')"),
         (control_cib.preferring("db2"), "", "('node', 'db2'), ('rsc', 'db'), ('score', '100')"),
         (control_cib.on_its_own_target("db1", "db2"), "('node', 'db1'), ('rsc', 'fence-db1')", "('node', 'db2'), ('rsc', 'fence-db1')"),
@@ -202,7 +202,7 @@ def test_dead_paths_are_waited_for_without_end(lab: Lab, tmp_path: Path) -> None
     text = multipath_config.render([WWID], document()["storage"]["multipath"])
     length = len(control_node.variables(stage(lab))) + len(["set -e", "", "sed"])
     after = spoiled(lab, tmp_path, control_node._queues_for_ever, "/etc/multipath.conf", text, keep=length)
-    assert difference(text, after) == (["no_path_retry 2"], ["no_path_retry queue"])
+    assert difference(text, after) == (["no_path_retry 26"], ["no_path_retry queue"])
 
 
 # Programs.

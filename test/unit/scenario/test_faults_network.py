@@ -29,31 +29,18 @@ def test_one_way_cut_after_which_nobody_or_the_wrong_node_is_fenced_is_found(lab
         play(lab, faults.cut_one_way)
 
 
-def tells(lab: FakeLab) -> None:
-    lab.remembers("fence-db2", "db1")
-
-
-def forgets(lab: FakeLab) -> None:
-    lab.has(failures=())
-
-
-def test_lost_clients_are_told_by_the_device_that_fences_the_peer_and_repaired_as_the_runbook_says(lab: FakeLab) -> None:
-    lab.answers = [("cut mgmt", tells), ("crm_resource --cleanup --resource fence-db2", forgets)]
+def test_lost_clients_move_the_database_and_one_that_stays_is_found(lab: FakeLab) -> None:
+    with pytest.raises(TooLateError, match="does not come to db2"):
+        play(lab, faults.lose_clients)
+    lab.answers, lab.done = [("cut mgmt", lambda lab: lab.moves_to("db2"))], []
     play(lab, faults.lose_clients)
     assert cuts(lab) == ["cut mgmt db1", "heal mgmt"]
 
 
-def test_lost_clients_that_nobody_tells_or_that_move_the_database_are_found(lab: FakeLab) -> None:
-    with pytest.raises(TooLateError, match="nobody tells"):
-        play(lab, faults.lose_clients)
-
-    def moves(lab: FakeLab) -> None:
-        tells(lab)
-        lab.moves_to("db2")
-
-    lab.answers = [("cut mgmt", moves)]
-    with pytest.raises(AssertionError, match="the database moved"):
-        play(lab, faults.lose_clients)
+def test_a_database_that_follows_each_flap_is_found(lab: FakeLab) -> None:
+    lab.answers = [("cut mgmt db1", lambda lab: lab.moves_to("db2")), ("cut mgmt db2", lambda lab: lab.moves_to("db1"))]
+    with pytest.raises(AssertionError, match="went back"):
+        play(lab, faults.flap)
 
 
 def test_clients_network_is_cut_at_the_nodes_only_as_their_eyes_go_through_the_array(lab: FakeLab) -> None:

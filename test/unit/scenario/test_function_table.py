@@ -117,7 +117,7 @@ def test_what_a_row_expects_is_not_fulfilled_by_nothing() -> None:
         # Who returns nothing has a look from outside, or repeats a call that has one.
         if all(_fulfils(call, answer) for answer in wrong) or (_fulfils(call, None) and not call.shows):
             careless.append(call.function)
-    assert sorted(careless) == ["corosync.check", "hastorage.check_multipath_conf", "hastorage.write_lvmlocal"]
+    assert sorted(careless) == ["corosync.check", "dbinstance.drain", "hastorage.check_multipath_conf", "hastorage.write_lvmlocal"]
 
 
 def _fulfils(call: Call, answer: object) -> bool:

@@ -246,3 +246,17 @@ def test_outage_beyond_its_budget_is_found() -> None:
     assert invariants.outage_within(LOG, 3.2, 5.0) == []
     assert invariants.outage_within(LOG, 3.2, 1.0) == ["I6: no answer for 2.0 s; the budget is 1 s"]
     assert invariants.outage_within(ClientLog({}, {}), 9.0, 5.0) == ["I6: the client never got an answer"]
+
+
+def test_a_pooled_client_that_is_not_served_again_is_found() -> None:
+    attempts = [{"worker": 0, "ended": 5, "error": ""}, {"worker": 1, "ended": 3, "error": ""}]
+    assert invariants.no_client_hangs(attempts, 2, 2) == []
+    attempts.append({"worker": 1, "ended": 6, "error": "2003"})
+    assert invariants.no_client_hangs(attempts, 2, 4) == ["I7: 1 of 2 pooled clients hang"]
+
+
+def test_an_ok_is_false_only_in_the_middle_of_a_long_outage() -> None:
+    log = ClientLog({1: 0.0, 2: 60.0}, {1: 0.0, 2: 60.0})
+    said = [(14, 18, "OK: x"), (20, 24, "DOWN: x"), (55, 59, "OK: x"), (30, 34, "OK: x")]
+    (found,) = invariants.status_true(log, [invariants.Told("db2", *one) for one in said])
+    assert found.startswith("I8: db2 said at 30.0")

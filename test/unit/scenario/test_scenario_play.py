@@ -19,7 +19,7 @@ class Recorder:
     stopped: object = []
 
     def __init__(self, *_: object) -> None:
-        self.start = self.wait_open = lambda: None
+        self.start = self.wait_open = self.wait_settled = self.hanging = lambda: None
         self.deliveries = list
 
     def stop(self) -> object:
@@ -45,7 +45,7 @@ class Client(Recorder):
 def kept(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Play on a lab that is always whole; the names of what is kept, in order."""
     names: list[str] = []
-    for name, stand_in in {"Writer": Client, "Sampler": Recorder, "Journals": Recorder}.items():
+    for name, stand_in in {"Writer": Client, **dict.fromkeys(("Sampler", "Journals", "Pool", "StatusWatch"), Recorder)}.items():
         monkeypatch.setattr(scenario, name, stand_in)
     stage = SimpleNamespace(active="db1", passive="db2", writer=Client(), wait_served=lambda since: None)
     monkeypatch.setattr(scenario, "Stage", lambda lab, writer, before, sampler: SimpleNamespace(lab=lab, **vars(stage)))

@@ -1,0 +1,1 @@
+"""``hadb-monitor.service``: whether clients are served, which Pacemaker cannot see. docs/failover.md."""

@@ -1,0 +1,123 @@
+"""Hardware as slow as the real thing: arrays that pause, and BMCs that take their time in a split brain."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+
+from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables
+from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.stage import Stage
+from scenario.wait import until
+
+# hadb:storage:max_pause; "both lose the array" is above it.
+_PAUSE = 120.0
+_EARLIER = 10.0
+_FROZEN = 30.0
+# Seconds until paths are logged in and checked again.
+_RETURN = 40.0
+# Just below and above hadb:fencing:delay.
+_SLOW, _TOO_SLOW = 15, 25
+_PATHS = ("san1", "san2")
+_CABLES = ("hb1", "hb2")
+
+
+@contextmanager
+def ridden_out(stage: Stage, cause: str) -> Iterator[None]:
+    """Make sure that the same server serves afterwards, and that ``hadb.history`` lists the outage."""
+    server = stage.server(stage.active)
+    yield
+    stage.watch(CALM)
+    assert stage.server(stage.active) == server, "the server was restarted or moved"
+    last = stage.lab.runner("history", "days=0.01")["history"][-1]
+    assert f"stood still on {stage.active}" in last and cause in last, last
+
+
+def pause_array(stage: Stage) -> None:
+    """The array stands still for both nodes, as in a controller failover."""
+    with ridden_out(stage, "storage stood still"):
+        stage.lab.verb("freeze", stage.lab.array)
+        time.sleep(_PAUSE)
+        stage.lab.verb("thaw", stage.lab.array)
+
+
+def return_unevenly(stage: Stage) -> None:
+    """Both nodes lose all paths, and those of the passive one return first."""
+    with ridden_out(stage, "lost every path"):
+        for network in _PATHS:
+            stage.lab.verb("cut", network)
+        time.sleep(_PAUSE - _EARLIER)
+        for network in _PATHS:
+            stage.lab.verb("heal", network)
+            stage.lab.verb("cut", network, stage.active)
+        time.sleep(_EARLIER)
+        for network in _PATHS:
+            stage.lab.verb("heal", network)
+
+
+def freeze_filesystem(stage: Stage) -> None:
+    """The filesystem is frozen under a server that logs each query, so that even its monitor waits for the disk."""
+    lab, log = stage.lab, "mariadb --execute 'SET GLOBAL general_log = {}'"
+    with ridden_out(stage, "storage stood still"):
+        lab.ask(stage.active, f"{log.format(1)} && fsfreeze --freeze {lab.mount}")
+        try:
+            time.sleep(_FROZEN)
+        finally:
+            lab.ask(stage.active, f"fsfreeze --unfreeze {lab.mount}; {log.format(0)}", check=False)
+
+
+def split(stage: Stage, seconds: int) -> None:
+    """Both cables are cut, and the BMCs are slow: only the passive node is fenced."""
+    _slow_bmcs(stage, seconds)
+    cut_both_cables(stage)
+
+
+def split_unmounted(stage: Stage, seconds: int) -> None:
+    """Both cables are cut while neither node has the volume, and the BMCs are slow: the first node by name is left."""
+    lab, (first, second) = stage.lab, sorted(stage.lab.nodes)
+    _slow_bmcs(stage, seconds)
+    lab.ask(first, "crm --wait resource stop db", timeout=FAILOVER)
+    began = time.monotonic()
+    for cable in _CABLES:
+        lab.verb("cut", cable)
+    stage.wait_fenced(second, FAILOVER)
+    lab.ask(first, "crm_resource --meta --resource db --delete-parameter=target-role")
+    stage.wait_home(first)
+    stage.watch(2 * CALM)
+    assert not stage.cut_by_bmc(first, began), "both nodes were fenced"
+
+
+def split_too_slowly(stage: Stage) -> None:
+    """Both cables are cut, and the BMCs need longer than the fencing delay: both nodes reboot, and no human is needed."""
+    lab, began = stage.lab, time.monotonic()
+    _slow_bmcs(stage, _TOO_SLOW)
+    for cable in _CABLES:
+        lab.verb("cut", cable)
+    until(
+        lambda: all(stage.cut_by_bmc(node, began) for node in lab.nodes), FAILOVER, "one node has won", POLL
+    )
+    for cable in _CABLES:
+        lab.verb("heal", cable)
+    stage.writer.wait_writing(time.monotonic(), COLD_START)
+
+
+def _slow_bmcs(stage: Stage, seconds: int) -> None:
+    for node in stage.lab.nodes:
+        stage.lab.verb("bmc", node, "--power-off-seconds", str(seconds))
+
+
+_BOTH = ("active", "passive")
+SCENARIOS = (
+    Scenario("array pauses for two minutes", pause_array, budget=_PAUSE + _RETURN, cases=("S4",)),
+    Scenario("paths of both lost and back unevenly", return_unevenly, budget=_PAUSE + _RETURN, cases=("S3",)),
+    Scenario("filesystem frozen under the general log", freeze_filesystem, budget=_FROZEN + CALM, cases=("S4",)),
+    Scenario("split brain, slow bmcs", partial(split, seconds=_SLOW), fenced=("passive",), cases=("N2", "F5")),
+    Scenario("split brain, nothing mounted, slow bmcs", partial(split_unmounted, seconds=_SLOW), perhaps=_BOTH,
+             budget=FAILOVER, cases=("F5",)),
+    Scenario("split brain, nothing mounted, quick bmcs", partial(split_unmounted, seconds=1), perhaps=_BOTH,
+             budget=FAILOVER, cases=("F5",)),
+    Scenario("split brain, bmcs slower than the delay", split_too_slowly, perhaps=_BOTH, fencing_fails=_BOTH,
+             budget=COLD_START, explained=DEVICES, cases=("F5",)),
+)  # fmt: skip

@@ -1,0 +1,51 @@
+"""``dbinstance.drain`` and the monitor's question, with the servers of Debian 12, 13 and sid."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from backup_site import PATIENCE, Site
+from chroots import SERVERS
+from database_chroot import Failed
+from scenario.wait import until
+
+from hadb_core.monitor import judge, server
+
+
+@pytest.fixture(params=sorted(SERVERS))
+def site(request, tmp_path, templates):
+    made = Site(request.param, tmp_path)
+    yield made.build(templates(request.param))
+    made.close()
+
+
+def test_a_large_transaction_is_refused_and_a_global_lock_is_seen(site):
+    def state():
+        return json.loads(site.query(server._STATE)[0][0])
+
+    with site.connect() as connection, connection.cursor() as cursor:
+        cursor.execute("BEGIN")
+        cursor.execute("INSERT INTO shop.sold (id) VALUES (0)")
+        assert site.call("dbinstance.drain") is None
+        cursor.executemany("INSERT INTO shop.sold (id) VALUES (%s)", range(1, 10_001))
+        with pytest.raises(Failed, match=f"roll back session {connection.thread_id()} of root.*10001 rows"):
+            site.call("dbinstance.drain", test=True)
+        cursor.execute("COMMIT")
+        assert not state()["blocked"] and judge.of_server(state(), 0, "") is None
+        cursor.execute("FLUSH TABLES WITH READ LOCK")
+        writer = site.spawn("mysql", "--no-defaults", "--execute=DELETE FROM shop.sold")
+        until(lambda: state()["blocked"], PATIENCE, "the waiting writer is not seen", 0.2)
+    assert writer.wait(PATIENCE) == 0
+
+
+def test_dirty_pages_are_written_and_the_settings_put_back(site):
+    shares = "SELECT @@innodb_max_dirty_pages_pct, @@innodb_max_dirty_pages_pct_lwm"
+    site.query(
+        "SET GLOBAL innodb_max_dirty_pages_pct_lwm = 70",
+        "INSERT INTO shop.sold VALUES (1, REPEAT('x', 1000000))",
+    )
+    before, dirty = site.query(shares), "SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_dirty'"
+    flush = "from hadb_core.database import db_drain as d; from hadb_core.process import directly; d._CLEAN = 0; d.flush(directly, '/run/mysqld/mysqld.sock')"
+    site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", flush])
+    assert (site.query(shares), int(site.query(dirty)[0][1]) < 30) == (before, True)
