@@ -123,6 +123,8 @@ WAYS = (
     Way("without the array", "LUN", cuts=("san1 {passive}", "san2 {passive}")),
     edited("a filter hides the LUNs", "volume group .* is not seen", "/etc/lvm/lvmlocal.conf", _HIDE),
     Way("something else is mounted", "is mounted at", "mount -t tmpfs unfit /dbmnt", "umount /dbmnt"),
+    Way("the mount point is a link", "symbolic link", "mv /dbmnt /srv/unfit && ln -s /srv/unfit /dbmnt",
+        "rm /dbmnt && mv /srv/unfit /dbmnt"),
     Way("without a server", "server.* is .*installed", f"chmod a-x {_SERVER}", f"chmod a+x {_SERVER}"),
     Way("without an agent", "agents? .*server", f"mv {_AGENT} /root", f"mv /root/server {_AGENT}", stuck=True),
     Way("joined without an agent", "could not be looked for there",
@@ -168,8 +170,11 @@ def become_unfit(stage: Stage, way: Way) -> None:
             lambda: f"{told} is not told: {_proofs(stage)}",
             POLL,
         )
-        fit = _headline(stage).startswith("OK: ")
-        assert fit == harmless, _headline(stage)
+        line = _headline(stage)
+        assert line.startswith("OK: ") == harmless, line
+        # A planned move needs no fencing.
+        moves = lab.runner("switchover", "test=True")
+        assert ("error" in moves) == ("cannot take over" in line), (line, moves)
         lab.verb("power", stage.active, "off")
         if harmless:
             stage.wait_home(stage.passive)

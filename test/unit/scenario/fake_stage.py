@@ -95,6 +95,9 @@ class FakeLab:
     def orchestrate(self, *words: str) -> CompletedProcess[str]:
         return self._answer(" ".join(["orchestrate", *words]), False)
 
+    def runner(self, name: str, *words: str) -> Any:
+        return json.loads(self._answer(" ".join([f"hadb.{name}", *words]), False).stdout)
+
     def background(self, *words: str, log: Path) -> Background:
         return Background(self, " ".join(words))
 

@@ -22,13 +22,14 @@ def tells(lab: FakeLab, *headlines: str, proofs: str = "proven") -> None:
     lab.answers += [
         ("hadb.status", lambda lab: json.dumps({"cluster": said.pop(0) if len(said) > 1 else said[0]})),
         ("hadb.verify", proofs),
+        ("hadb.switchover", json.dumps({"error" if said[-1] == UNFIT else "result": ""})),
         ("power db1 off", lambda lab: lab.fenced("db1")),
     ]
 
 
-def test_there_are_twenty_two_ways_and_each_has_a_name_of_its_own() -> None:
+def test_there_are_twenty_three_ways_and_each_has_a_name_of_its_own() -> None:
     names = [scenario.name for scenario in faults.SCENARIOS]
-    assert len(faults.WAYS) == 22 and len(set(names)) == len(names) == 22 + len(faults.HARMLESS)
+    assert len(faults.WAYS) == 23 and len(set(names)) == len(names) == 23 + len(faults.HARMLESS)
 
 
 def test_the_node_is_spoilt_and_mended_before_the_other_one_has_power_again(lab: FakeLab) -> None:
@@ -49,6 +50,13 @@ def test_what_only_one_of_both_names_is_not_enough(lab: FakeLab, headline: str, 
     with pytest.raises(TooLateError, match="banned from db2 is not told"):
         play(lab, partial(faults.become_unfit, way=BAN))
     assert lab.done[-1] == "db2: crm resource clear db"
+
+
+def test_a_switchover_that_disagrees_with_the_status_is_found(lab: FakeLab) -> None:
+    tells(lab, WELL, UNFIT, proofs="db is banned from db2")
+    lab.answers.insert(0, ("hadb.switchover", '{"result": "db2 can take over"}'))
+    with pytest.raises(AssertionError, match="db2 can take over"):
+        play(lab, partial(faults.become_unfit, way=BAN))
 
 
 def test_a_takeover_that_hadb_did_not_expect_is_found(lab: FakeLab) -> None:
