@@ -14,6 +14,7 @@ from hadb_core.database import db_facts
 from hadb_core.notices import TOLD, Notice
 
 NETWORK = 20  # s without the client network, within the last STEADY, before the database moves
+HEARD = TOLD + 4  # s of a loss after which the peer has told whether it shares it
 STEADY = 60  # s that a link must have been back before the database moves to it
 OK, LOST, BACK, UNKNOWN = "ok", "lost", "back", "unknown"
 
@@ -65,6 +66,7 @@ class Link:
 
     _looks: deque[tuple[float, float]] = field(default_factory=deque)
     _last: float = 0.0
+    _silent: float = 0.0
 
     def state(self, now: float, silent: float, has_witness: bool) -> str:
         """Take one look, when nobody has answered for ``silent`` seconds, and return what the peer is told."""
@@ -74,13 +76,13 @@ class Link:
             self._looks.append((now, now - self._last if goes_on else silent))
         while self._looks and self._looks[0][0] < now - STEADY:
             self._looks.popleft()
-        self._last = now
+        self._last, self._silent = now, silent
         return LOST if is_lost else BACK if self._looks else OK if has_witness else UNKNOWN
 
-    def gives_up(self, state: str, has_carrier: bool, peer: Reach) -> bool:
+    def gives_up(self, has_carrier: bool, peer: Reach) -> bool:
         """Return whether the database is better off on the peer. A mere carrier there only beats none here."""
         is_better = peer.network == OK or (peer.network == UNKNOWN and not has_carrier)
-        return state == LOST and sum(lost for _, lost in list(self._looks)) >= NETWORK and is_better
+        return self._silent >= HEARD and sum(lost for _, lost in list(self._looks)) >= NETWORK and is_better
 
 
 def of_server(row: Mapping[str, Any], blocked: float, tables_of: str) -> Notice | None:

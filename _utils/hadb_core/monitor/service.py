@@ -135,7 +135,7 @@ class Monitor:
         if (
             self._node.server()
             and self._reach.storage == judge.OK
-            and self._link.gives_up(self._reach.network, has_carrier, self._node.peer)
+            and self._link.gives_up(has_carrier, self._node.peer)
             and actions.peer_is_ready(self._node)
         ):
             print(

@@ -23,7 +23,7 @@ _SLOW_BMC = "4"  # seconds
 _PINGS = "sysctl -q -w net.ipv4.icmp_echo_ignore_all={dropped}"
 # Seconds that both nodes are without their clients' network.
 _AWAY = 30.0
-_FLAPS, _DOWN, _UP = 4, 12.0, 4.0
+_FLAPS, _DOWN, _UP = 3, 15.0, 4.0
 _ANNOUNCE = Path(announce.__file__)
 _HELPER = "/usr/libexec/heartbeat/send_arp -i 200 -r 5 {card} {address} auto not_used not_used"
 

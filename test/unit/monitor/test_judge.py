@@ -34,7 +34,7 @@ def link_states(is_down, seconds=200):
     for second in range(1, seconds):
         silent = silent + 1 if is_down(second) else 0
         state = link.state(second, silent, True)
-        yield state, link.gives_up(state, True, Reach(OK, OK))
+        yield state, link.gives_up(True, Reach(OK, OK))
 
 
 @pytest.mark.parametrize(
@@ -43,12 +43,17 @@ def link_states(is_down, seconds=200):
         (lambda second: True, 20),
         (lambda second: second < 19, None),
         (lambda second: second % 10 < 5, None),
-        (lambda second: second % 16 in range(1, 13), 24),
+        (lambda second: second % 16 in range(1, 13), 27),
     ],
     ids=["lost", "a short loss", "hiccups", "flapping"],
 )
 def test_the_database_leaves_a_link_that_is_down_for_long(is_down, moves):
     assert next((second for second, (_, move) in enumerate(link_states(is_down), 1) if move), None) == moves
+
+
+def test_a_new_loss_soon_after_a_long_one_leaves_the_peer_time_to_tell_of_its_own():
+    moves = [move for _, move in link_states(lambda second: second <= 30 or second > 40)]
+    assert moves[40:52] == [False] * 10 + [True] * 2
 
 
 def test_a_link_is_no_refuge_until_it_has_been_back_for_a_minute():
@@ -68,7 +73,8 @@ def test_a_link_is_no_refuge_until_it_has_been_back_for_a_minute():
 )
 def test_only_a_better_link_gets_the_database(peer, has_carrier, moves):
     link = judge.Link()
-    assert link.gives_up(link.state(30, 30, True), has_carrier, Reach(OK, peer)) == moves
+    link.state(30, 30, True)
+    assert link.gives_up(has_carrier, Reach(OK, peer)) == moves
 
 
 def test_what_a_node_tells_its_peer_reads_back():
