@@ -28,7 +28,10 @@ def test_nova_loses_nothing_and_never_hangs(converged: Lab, session: Session, tm
     url = (
         f"mysql+pymysql://nova:{lab.pillar['database']['accounts']['nova']['password']}@{lab.vip['address']}"
     )
-    config.write_text(f"[api_database]\nconnection = {url}/nova_api\n[database]\nconnection = {url}/nova\n")
+    queue = "[DEFAULT]\ntransport_url = fake://\n"
+    config.write_text(
+        f"{queue}[api_database]\nconnection = {url}/nova_api\n[database]\nconnection = {url}/nova\n"
+    )
     for words in ("api_db sync", "cell_v2 map_cell0", "db sync"):
         run(lab.inside([f"{_NOVA}/nova-manage", f"--config-file={config}", *words.split()]), timeout=_SECONDS)
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from socket import gethostname
 
 import pymysql
-from database_chroot import Node, small
+from database_chroot import Node, small, wait_for_end
 from scenario.formula import released
 from scenario.wait import until
 
@@ -186,6 +186,7 @@ class Site(Node):
             connection._execute_command(pymysql.constants.COMMAND.COM_QUERY, "COMMIT")
             until(lambda: log.stat().st_size > size + 1000, PATIENCE, "the commit does not begin", 0)
             os.kill(pid, signal.SIGKILL)
+            wait_for_end(pid)
         self.restart(signal.SIGKILL, **settings)
 
     def lose_volume(self) -> None:

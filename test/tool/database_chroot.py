@@ -6,6 +6,7 @@ the chroot's own Python, see ``database_driver.py``.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import signal
@@ -216,9 +217,11 @@ class Node:
         """End every server whose pid file is in this node's ``/run``, and no other process."""
         for path in (self.work / "run").rglob("*.pid"):
             pid = int(path.read_text().strip() or 0)
-            if pid and _alive(pid) and str(self.work) in Path(f"/proc/{pid}/mountinfo").read_text():
-                os.kill(pid, number)
-                _wait_for_end(pid)
+            # One that is just ending has no mounts any more.
+            with contextlib.suppress(OSError):
+                if pid and _alive(pid) and str(self.work) in Path(f"/proc/{pid}/mountinfo").read_text():
+                    os.kill(pid, number)
+                    wait_for_end(pid)
 
 
 class Failed(Exception):
@@ -229,7 +232,7 @@ class Failed(Exception):
         super().__init__(f"{error}: {text}")
 
 
-def _wait_for_end(pid: int) -> None:
+def wait_for_end(pid: int) -> None:
     deadline = time.monotonic() + 60
     while _alive(pid):
         assert time.monotonic() < deadline, f"process {pid} does not end"

@@ -37,7 +37,7 @@ def main(config: str, path: Path) -> None:
 
     pymysql.err.raise_mysql_exception = noted
     objects.register_all()
-    nova_config.parse_args(["conductor"], default_config_files=[config], init_rpc=False)
+    nova_config.parse_args(["conductor"], default_config_files=[config])
     shared = objects.Instance(
         context.get_admin_context(), uuid=str(uuid.uuid4()), project_id="p", user_id="u"
     )

@@ -19,7 +19,7 @@ _FROZEN = 30.0
 # Seconds until paths are logged in and checked again.
 _RETURN = 40.0
 # Just below and above hadb:fencing:delay.
-_SLOW, _TOO_SLOW = 15, 25
+_SLOW, _DELAY, _TOO_SLOW = 15, 20, 25
 _PATHS = ("san1", "san2")
 _CABLES = ("hb1", "hb2")
 
@@ -92,11 +92,12 @@ def split_unmounted(stage: Stage, seconds: int) -> None:
 def split_too_slowly(stage: Stage) -> None:
     """Both cables are cut, and the BMCs need longer than the fencing delay: both nodes reboot, and no human is needed."""
     lab, began = stage.lab, time.monotonic()
-    _slow_bmcs(stage, _TOO_SLOW)
+    # The second node waits twice as long.
+    _slow_bmcs(stage, _TOO_SLOW + (_DELAY if stage.active == min(lab.nodes) else 0))
     for cable in _CABLES:
         lab.verb("cut", cable)
     until(
-        lambda: all(stage.cut_by_bmc(node, began) for node in lab.nodes), FAILOVER, "one node has won", POLL
+        lambda: all(stage.cut_by_bmc(node, began) for node in lab.nodes), COLD_START, "one node has won", POLL
     )
     for cable in _CABLES:
         lab.verb("heal", cable)
