@@ -20,7 +20,9 @@ from scenario.wait import until
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
 _EXPORT = "/srv/backup"
 _SECONDS = 150
-_HANG = "nft 'add table inet nfs; add chain inet nfs out { type filter hook output priority 0; }; add rule inet nfs out tcp dport 2049 drop'"
+_SERVER = "10.20.0.20"
+# What the node sends to the file server goes nowhere.
+_HANG = f"ip neighbour replace {_SERVER} dev vec0 lladdr 02:00:00:00:00:00 nud permanent"
 
 
 @pytest.fixture(scope="module")
@@ -80,13 +82,15 @@ def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(s
         copying = "until [ -s /backup/partial-*/glance/fill.ibd ]; do sleep 0.1; done"
         site.ask(home, f"systemctl start --no-block hadb-backup; {copying}; {_HANG}", timeout=_SECONDS)
         _wait_status(site, "nothing is archived to /backup since")
-        assert writer.read().longest_gap(time.monotonic()).seconds < 10
+        waited = writer.read().longest_gap(time.monotonic()).seconds
+        assert waited < 10
         assert "outage" in site.runner("switchover")
     finally:
         writer.stop()
-        site.ask(home, "nft delete table inet nfs")
+        site.ask(home, f"ip neighbour delete {_SERVER} dev vec0")
     assert [one for one in site.events(began) if one.get("source") == "bmc"] == []
     _wait_status(site, "the last backup failed")
+    print(f"longest wait of the writer: {waited:.1f} s")
     _sql(site, "DROP TABLE fill")
     assert "verified" in site.runner("backup")["result"]
     _wait_status(site, "OK: ")
@@ -124,6 +128,9 @@ def test_a_lost_data_directory_comes_back(site: Lab) -> None:
 def test_a_cluster_that_is_rebuilt_from_nothing_gets_its_data_back(site: Lab, session: Session) -> None:
     rows = _rows(site)
     # A real share outlives both machines and the array.
+    for node in site.nodes:
+        site.verb("power", node, "off")
+    site.ask(site.array, "systemctl stop nfs-server", timeout=_SECONDS)
     share = ssh.fetch(site.run, site.array, "tar", "-C", _EXPORT, "--sparse", "-cz", ".")
     blank = session.blank()
     session.touched()
@@ -138,9 +145,9 @@ def test_a_cluster_that_is_rebuilt_from_nothing_gets_its_data_back(site: Lab, se
 def _mount(lab: Lab) -> None:
     export = f"rm -rf {_EXPORT}/*; mkdir -p {_EXPORT}; echo '{_EXPORT} 10.20.0.0/24(rw,no_root_squash,no_subtree_check)' >/etc/exports"
     lab.ask(lab.array, f"{export}; systemctl start nfs-server && exportfs -r", timeout=_SECONDS)
-    line = f"10.20.0.20:{_EXPORT} /backup nfs4 hard,nofail 0 0"
+    line = f"{_SERVER}:{_EXPORT} /backup nfs4 hard,nofail 0 0"
     for node in lab.nodes:
-        lab.ask(node, "apt-get -qq update && apt-get -qq install nfs-common nftables", timeout=_SECONDS)
+        lab.ask(node, "apt-get -qq update && apt-get -qq install nfs-common", timeout=_SECONDS)
         lab.ask(
             node,
             f"mountpoint -q /backup || {{ mkdir -p /backup; echo '{line}' >>/etc/fstab; mount /backup; sync; }}",

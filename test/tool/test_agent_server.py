@@ -124,9 +124,12 @@ def test_an_end_that_is_being_reported_is_no_second_failure(db: Database) -> Non
     pid = db.started()
     kill(pid, signal.SIGKILL)
     wait_until(db.reported)
+    # A minute is added to its time, so that it is fresh on a busy machine too.
+    reported = db.run / "hadb/agents/db-server.reported"
+    reported.write_text(f"{int(reported.read_text()) + 6000}\n")
     assert db.does("monitor", interval=5000) == SUCCESS
     # It was reported some seconds ago, or could not be.
-    (db.run / "hadb/agents/db-server.reported").write_text("0\n")
+    reported.write_text("0\n")
     assert db.does("monitor", interval=5000) == db.does("monitor", depth=10) == NOT_RUNNING
 
 

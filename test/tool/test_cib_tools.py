@@ -387,7 +387,7 @@ def test_a_patch_made_from_an_older_version_is_not_accepted(built):
 def test_a_healthy_pair_is_ready_to_take_over(built):
     owner = built.module.where()
     answer = built.module.takeover()
-    assert answer == {"ready": True, "active": owner, "node": OTHER[owner], "left": [], "obstacles": []}
+    assert answer == {"ready": True, "active": owner, "node": OTHER[owner], "left": [], "obstacles": [], "findings": []}
 
 
 @pytest.mark.parametrize(
