@@ -33,22 +33,23 @@ class Server:
     def __init__(self, node: Node) -> None:
         self.notice: Notice | None = None
         self.release = "-"
-        self._node, self._socket = node, node.database["socket"]
+        self._node, self._socket, self._known = node, node.database["socket"], 0
         self._asked = self._free = self._dump = node.now
 
     @property
     def silent(self) -> float:
         """For how many seconds an answer is overdue, while the volume is mounted here."""
-        return self._node.now - self._asked
+        # A server that has just started owes nothing for the time before.
+        return self._node.now - self._asked if self._node.server() in (0, self._known) else 0
 
     def run(self) -> None:
         """Work for ever."""
-        node, known = self._node, 0
+        node = self._node
         while True:
-            if (server := node.server()) != known:
+            if (server := node.server()) != self._known:
                 # Not at once: a server that has just started has clients to serve.
-                known, self.notice, self.release = server, None, "-"
                 self._asked, self._free, self._dump = node.now + _LOOK, node.now, node.now + _DUMP
+                self._known, self.notice, self.release = server, None, "-"
             elif not node.is_mounted() or (server and node.now >= self._asked and self._answers()):
                 self._asked = node.now + _LOOK
             time.sleep(1)
