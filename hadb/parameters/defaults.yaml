@@ -22,7 +22,7 @@ storage:
   lv: db-vol
   lv_size: 100%FREE
   max_pause: 120              # s that the array may pause; no_path_retry and the operations below follow it
-  failover_after: 25          # s without its LUNs after which a node leaves the database to a peer that has them
+  failover_after: 18          # s without any path after which a node leaves the database to a peer that has them
   multipath:
     manage: true
     polling_interval: 5       # s, multipath.conf(5); a path is checked this often at first; one that works up to four times less often

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import mmap
 import os
+import re
 import time
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from hadb_core.process import directly, run
 
 # Ends the wait of hadb's resource agents, for I/O that hangs on paths which look alive.
 GIVEN_UP = Path("/run/hadb/agents/storage-given-up")
+_LIVING_PATH = re.compile(r" \d+:\d+ A ")
 _DISKS, _BLOCKS = Path("/dev/disk/by-id"), Path("/sys/class/block")
 
 
@@ -52,6 +54,13 @@ class Disks:
         below = (_BLOCKS / Path("/dev", self._node.volume).resolve().name / "slaves").iterdir()
         return [((files.read(one / "dm/name") or one.name).strip(), Path("/dev", one.name)) for one in below]
 
+    def has_paths(self) -> bool:
+        """Return whether each map has a path that multipath has not found dead."""
+        tables = (
+            run(directly, ["dmsetup", "status", f"/dev/{name}"], timeout=10).out for name in self._maps()
+        )
+        return all(_LIVING_PATH.search(table) for table in tables)
+
     def give_up(self) -> None:
         """Let all I/O of the volume fail, so that Pacemaker fences this node."""
         GIVEN_UP.parent.mkdir(parents=True, exist_ok=True)
@@ -66,15 +75,18 @@ class Disks:
             return
         self._queues, failures = None, []
         verb = "restorequeueing" if wanted else "disablequeueing"
-        for name in (_device(lun).resolve().name for lun in self._node.luns):
+        for name in self._maps():
             try:
-                if name.startswith("dm-"):
-                    run(directly, ["multipathd", verb, "map", name], timeout=10)
+                run(directly, ["multipathd", verb, "map", name], timeout=10)
             except HadbError as error:
                 failures.append(error)
         if failures:
             raise failures[0]
         self._queues = wanted
+
+    def _maps(self) -> list[str]:
+        names = (_device(lun).resolve().name for lun in self._node.luns)
+        return [name for name in names if re.fullmatch(r"dm-\d+", name)]
 
 
 def _device(wwid: str) -> Path:

@@ -14,6 +14,7 @@ from hadb_core.database import db_facts
 from hadb_core.notices import TOLD, Notice
 
 NETWORK = 20  # s without the client network, within the last STEADY, before the database moves
+OTHER_PATH = 10  # s more for LUNs with a living path: I/O takes up to 16 s to leave a dead one
 HEARD = TOLD + 4  # s of a loss after which the peer has told whether it shares it
 STEADY = 60  # s that a link must have been back before the database moves to it
 OK, LOST, BACK, UNKNOWN = "ok", "lost", "back", "unknown"

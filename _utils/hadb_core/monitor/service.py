@@ -125,7 +125,7 @@ class Monitor:
             self._peer_is_ready = self._storage.may_give_up(stalled + _AHEAD) and actions.peer_is_ready(
                 self._node
             )
-        elif gives_up:
+        elif gives_up and (stalled >= self._storage.after + judge.OTHER_PATH or not self._disks.has_paths()):
             print(f"only this node has lost its LUNs: leaving the database to {self._node.other}", flush=True)
             self._disks.give_up()
             time.sleep(_RETRY)

@@ -143,7 +143,8 @@ STORAGE = record(
             1500,
         ),
         "failover_after": time(
-            "A node that alone has lost its LUNs gives the database up after this time, s; 0: only after `max_pause`, "
+            "A node that alone has lost all paths gives the database up after this time, s; where I/O hangs on living paths "
+            "10 s later. 0: only after `max_pause`, "
             "which is the default where the pillar sets `no_path_retry` or the timeout of the filesystem's monitor.",
             "s",
             0,

@@ -33,8 +33,8 @@ def test_the_defaults_are_those_of_their_own_pause():
 @pytest.mark.parametrize(
     ("more", "expected"),
     [
-        ({"storage": {"max_pause": "5min"}}, (62, 660, 360, 25)),
-        ({"storage": {"max_pause": 1500, "multipath": {"polling_interval": 1}}}, (1502, 3060, 1560, 25)),
+        ({"storage": {"max_pause": "5min"}}, (62, 660, 360, 18)),
+        ({"storage": {"max_pause": 1500, "multipath": {"polling_interval": 1}}}, (1502, 3060, 1560, 18)),
         ({"storage": {"max_pause": 0}}, (2, 60, 60, 0)),
         ({"storage": {"multipath": {"no_path_retry": 40}}}, (40, 300, 180, 0)),
         ({"storage": {"multipath": {"no_path_retry": 40}, "failover_after": 30}}, (40, 300, 180, 30)),
