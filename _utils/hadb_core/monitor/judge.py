@@ -58,7 +58,7 @@ class Storage:
 
     def may_give_up(self, stalled: float) -> bool:
         """Return whether a stall of this length would be given up, by the looks so far."""
-        return bool(self.after) and stalled >= max(TOLD, self.after) and not self._shared
+        return bool(self.after) and stalled >= max(HEARD, self.after) and not self._shared
 
 
 @dataclass

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from hadb_core.database import db_binlog
+from hadb_core.pacemaker.cib_values import old_property_name
 from hadb_core.pillar import server_settings
 
 _USUAL_IPV6_PREFIX = 64
@@ -46,6 +47,16 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
     heartbeat, database, backup = (ours.get(key, {}) for key in ("heartbeat", "database", "backup"))
     settings = _mapping(_mapping(given, "database"), "settings")
     changed = _patience(ours, given) if "max_pause" in ours.get("storage", {}) else {}
+    if policy := changed.get("pacemaker"):
+        # Pacemaker 3.0.2 has another name for some: what the site has set by that one counts.
+        renamed = {
+            old
+            for name in map(str, _mapping(given, "pacemaker", "properties"))
+            if (old := old_property_name(name)) != name
+        }
+        policy["properties"] = {
+            name: value for name, value in policy["properties"].items() if name not in renamed
+        }
     if others := _agents(given):
         packages = ours["packages"]
         wanted = [] if _ALL_AGENTS in packages["fencing"] else others

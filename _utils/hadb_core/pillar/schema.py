@@ -141,15 +141,17 @@ STORAGE = record(
             "s",
             0,
             1500,
-        ),
+        )
+        | {"example": 120},
         "failover_after": time(
-            "A node that alone has lost all paths gives the database up after this time, s; where I/O hangs on living paths "
+            "A node that alone has lost all paths gives the database up after this time, s, 11 at the earliest; where I/O hangs on living paths "
             "10 s later. 0: only after `max_pause`, "
             "which is the default where the pillar sets `no_path_retry` or the timeout of the filesystem's monitor.",
             "s",
             0,
             1500,
-        ),
+        )
+        | {"example": 18},
         "multipath": record(
             "dm-multipath.",
             {
@@ -295,7 +297,8 @@ _OPERATIONS = mapping(
                 "s",
                 2,
                 600,
-            ),
+            )
+            | {"example": 6},
             "on_fail": choice(
                 "What a failure leads to.", "restart", "fence", "block", "ignore", "stop", "standby"
             ),

@@ -16,7 +16,7 @@ def storage_given_up(peer_lost=range(0), after=25):
 
 def test_storage_is_given_up_only_where_the_peer_has_had_it_all_along():
     assert storage_given_up() == 25
-    assert storage_given_up(after=0) is None
+    assert (storage_given_up(after=0), storage_given_up(after=3)) == (None, 11)
     for lost in (range(7, 120), range(7, 12), range(22, 110)):
         assert storage_given_up(lost) is None
 

@@ -45,6 +45,13 @@ def test_multipath_and_monitors_follow_the_pause(more, expected):
     assert times(site(**more)) == expected
 
 
+def test_a_property_that_the_site_has_set_by_its_new_name_has_no_default_by_its_old_one():
+    properties = site(pacemaker={"properties": {"fencing-max-attempts": 5}})["pacemaker"]["properties"]
+    assert {name: value for name, value in properties.items() if "attempts" in name} == {
+        "fencing-max-attempts": 5
+    }
+
+
 def test_a_pair_with_reservations_keeps_the_patience_that_its_volume_was_started_with():
     assert reservation.patience(site(fencing={"reservations": True})) == 30
     assert reservation.patience(site(fencing={"reservations": True}, storage={"max_pause": 60})) == 90
