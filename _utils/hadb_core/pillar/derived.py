@@ -45,7 +45,7 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
         The pillar in the schema's spelling; nothing in it has been checked.
     """
     heartbeat, database, backup = (ours.get(key, {}) for key in ("heartbeat", "database", "backup"))
-    settings = _mapping(_mapping(given, "database"), "settings")
+    settings = _mapping(given, "database", "settings")
     changed = _patience(ours, given) if "max_pause" in ours.get("storage", {}) else {}
     if policy := changed.get("pacemaker"):
         # Pacemaker 3.0.2 has another name for some: what the site has set by that one counts.
