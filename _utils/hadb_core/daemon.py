@@ -71,7 +71,8 @@ def set_attribute(name: str, value: str, node: str = "") -> bool:
         *(["--node", node] if node else []),
     ]
     with contextlib.suppress(HadbError):
-        return not run(directly, argv, timeout=10).code
+        run(directly, argv, timeout=10)
+        return True
     return False
 
 

@@ -154,6 +154,7 @@ def test_a_hung_server_is_found_by_the_query_and_killed_at_once(db: Database) ->
     # A KILL by the agent, not by the patience of 3/4 of the stop's time: that would be 90000 s.
     assert db.does("stop", timeout=120_000_000) == SUCCESS
     assert not alive(pid)
+    assert not (db.run / "hadb/agents/db-server.killed").exists(), "a switchover would blame the stop's timeout"
     assert db.does("monitor") == NOT_RUNNING
     assert db.reported() == ""
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from hadb_core import files
+from hadb_core import files, notices
 
-PATH = "/etc/hadb/backup.conf"
+PATH = notices.OF_BACKUP
 SOCKET = "/run/mysqld/mysqld.sock"
 LOCK = "/run/hadb-backup.lock"  # one backup or restore at a time
 

@@ -56,6 +56,12 @@ def execute(run_all: RunAll, sql: str, socket: str, **how: Any) -> None:
     _answer(run_all, db_server.local_client(program(), socket), sql, **how)
 
 
+def status(run_all: RunAll, name: str, socket: str) -> str:
+    """Return a status variable of the server; MariaDB and MySQL keep them in different tables."""
+    argv = db_server.local_client(program(), socket)
+    return _answer(run_all, argv, f"SHOW GLOBAL STATUS LIKE '{name}';\n").partition("\t")[2].strip()
+
+
 def datadir(run_all: RunAll, socket: str) -> str:
     """Return the data directory of the server that answers at a socket."""
     return str(query(run_all, db_facts.DATADIR, socket)[0]["datadir"])

@@ -6,9 +6,9 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from hadb_core.database import db_client, db_server
+from hadb_core.database import db_client
 from hadb_core.errors import Refused
-from hadb_core.process import RunAll, run
+from hadb_core.process import RunAll
 
 _OLD, _ROWS = 10, 10_000  # s, and rows changed: from there on a rollback is no matter of a moment
 _CLEAN = 4096  # pages that a stop writes in a moment
@@ -63,9 +63,4 @@ def flush(run_all: RunAll, socket: str) -> None:
 
 
 def _dirty(run_all: RunAll, socket: str) -> int:
-    client = db_server.local_client(db_client.program(), socket)
-    return int(
-        run(run_all, client, stdin="SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_dirty';").out.split()[
-            -1
-        ]
-    )
+    return int(db_client.status(run_all, "Innodb_buffer_pool_pages_dirty", socket))

@@ -29,7 +29,7 @@ class Readiness:
         """Work for ever."""
         while True:
             with contextlib.suppress(HadbError, OSError):
-                self.notice = next(self._notices(), None)
+                self.notice = None if self._node.has_volume() else next(self._notices(), None)
             time.sleep(_LOOK)
 
     def _notices(self) -> Iterator[Notice]:

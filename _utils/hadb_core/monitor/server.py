@@ -7,12 +7,12 @@ import time
 from pathlib import Path
 
 from hadb_core import files
-from hadb_core.database import db_client, db_facts, db_server
+from hadb_core.database import db_client, db_facts
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.monitor import judge
 from hadb_core.monitor.node import Node
 from hadb_core.notices import TOLD, Notice
-from hadb_core.process import directly, run
+from hadb_core.process import directly
 
 _LOOK = 3  # s
 _DUMP = 60  # s after the start; later five times as long
@@ -80,9 +80,8 @@ class Server:
         return judge.of_server(row, node.now - self._free, next(filter(None, notes), ""))
 
     def _save_hot_pages(self) -> None:
-        client = db_server.local_client(db_client.program(), self._socket)
-        said = run(directly, client, stdin="SHOW STATUS LIKE 'Innodb_buffer_pool_load_status';").out
+        loading = db_client.status(directly, "Innodb_buffer_pool_load_status", self._socket)
         # Half a list must not replace the one that is still being loaded.
-        if "\tLoad" not in said:
+        if not loading.startswith("Load"):
             db_client.execute(directly, "SET GLOBAL innodb_buffer_pool_dump_now = ON;\n", self._socket)
             self._dump = self._node.now + 5 * _DUMP
