@@ -38,7 +38,7 @@ CAUSES: Mapping[str, str] = {
          "server killed at its start in a takeover", "bmc and then power of the active lost", "started alone by hand",
          "executor killed in a takeover"), _POWER),
     **dict.fromkeys(
-        ("active frozen", "formula applied in a BMC password change", "active starts anew at once", "fenced node switched on at once", "bmc lies about a frozen active"), _STILL),
+        ("active frozen", "bmc answers a login late", "formula applied in a BMC password change", "active starts anew at once", "fenced node switched on at once", "bmc lies about a frozen active"), _STILL),
     # A kernel of the lab that panics ends its machine, which is off then.
     **dict.fromkeys(("active panics", "passive panics"), f"{_STILL}|{_POWER}"),
     **dict.fromkeys(("bmc needs 20 s to switch off", "bmc of a frozen active lost", "bmc and power of the active lost together",
@@ -79,7 +79,7 @@ CAUSES: Mapping[str, str] = {
                      "split brain, nothing mounted, quick bmcs"), _HEARTBEAT),
     **dict.fromkeys(("long transaction at a switchover", "hot pages after a power cut",
                      "split brain, bmcs slower than the delay"), f"{_POWER}|{_STILL}"),
-    "concurrent updates of one row": _NOTHING,
+    **dict.fromkeys(("concurrent updates of one row", "index larger than tmp"), _NOTHING),
     "commits stand still": "commits stood still",
     "crash loop without a peer": _KILLED,
     "one storage path of the active lost": "lost a path",

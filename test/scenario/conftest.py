@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from dataclasses import replace
 
 import pytest
@@ -15,6 +16,7 @@ os.environ.setdefault("HADB_LAB", "scenario")
 from scenario import results  # noqa: E402 - the lab's name must be known before the lab is looked for
 from scenario.faults import fault_cases  # noqa: E402 - the lab's name must be known before the lab is looked for
 from scenario.faults.scenarios import EVERYTHING  # noqa: E402
+from scenario.formula import released  # noqa: E402
 from scenario.lab import Lab, commit  # noqa: E402
 from scenario.progress import speaker  # noqa: E402
 from scenario.results import Result  # noqa: E402
@@ -25,6 +27,14 @@ from scenario.verdict.verdicts import verdict  # noqa: E402
 collect_ignore = [
     "test_adopt.py", "test_backup.py", "test_clusters.py", "test_devices.py", "test_discover.py", "test_functions.py", "test_growth.py", "test_kitchen.py", "test_monitoring.py", "test_nova.py", "test_package.py", "test_predictions.py", "test_reactor.py", "test_security.py", "test_sites.py", "test_upgrade.py", "test_why.py",
 ]  # fmt: skip
+
+
+@pytest.fixture(scope="session", autouse=True)
+def formula(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """With HADB_RELEASE=1c51678 the lab has that release's formula: a scenario for a mended fault has to fail there."""
+    release = os.environ.get("HADB_RELEASE")
+    with released.in_place(released.unpack(tmp_path_factory.mktemp("release"), release)) if release else nullcontext():
+        yield
 
 
 @pytest.fixture(scope="session")
@@ -90,7 +100,7 @@ def say(request: pytest.FixtureRequest) -> Callable[[str], None]:
 @pytest.fixture(scope="session")
 def code() -> str:
     """Of which version of the formula the results are."""
-    return commit()
+    return os.environ.get("HADB_RELEASE") or commit()
 
 
 @pytest.fixture

@@ -146,6 +146,10 @@ SITES = (
         "hadb:fencing": {"agent": "fence_redfish", "delay": 10},
         **_of_nodes("bmc:system", lambda _, node: f"/redfish/v1/Systems/{bmc.machine(node)}"),
     }),
+    Site("redfish-hadb", "BMCs that speak Redfish, asked by `fence_hadb`", _speak_redfish, {
+        "hadb:fencing": {"protocol": "redfish"},
+        **_of_nodes("bmc:system", lambda _, node: f"/redfish/v1/Systems/{bmc.machine(node)}"),
+    }),
     Site("agents", "fence agents of the site's own choice, and no BMC that hadb knows", _speak_redfish, {
         **_of_nodes("bmc", lambda _, __: pillars.GONE),
         **_of_nodes("fencing", lambda number, node: {"chassis": {

@@ -7,8 +7,10 @@ from collections.abc import Callable
 
 import pytest
 
+from hadblab.redfish_bmc import VIEWER
 from scenario import sites
 from scenario.faults import faults
+from scenario.formula import pillars
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.scenario import FAILOVER, Scenario, play
@@ -31,13 +33,7 @@ _COULD_TAKE_OVER = (
 
 @pytest.mark.parametrize("site", sites.SITES, ids=lambda site: site.name)
 def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], code: str) -> None:
-    folder = sites.RESULTS / site.name
-    topology, pillar = sites.described(site, folder)
-    lab = Lab(pillar)
-    lab.verb("down")
-    given = {"distro": site.distro, "salt": site.salt, "topology": topology, "pillar": pillar}
-    words = [f"--{key}={value}" for key, value in given.items()]
-    lab.verb("up", *words, "--no-state-events", timeout=UP_SECONDS)
+    folder, lab = sites.RESULTS / site.name, _blank(site)
     try:
         build(lab, site.build)
         if site.tables:
@@ -64,6 +60,26 @@ def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], co
         assert again, told
     finally:
         down(lab)
+
+
+def test_redfish_account_that_may_only_read_is_named_before_the_build() -> None:
+    lab = _blank(next(site for site in sites.SITES if site.name == "redfish"))
+    try:
+        assert lab.runner("check")["preflight"] == "passed"
+        with pillars.saying(lab, {"hadb:nodes:db1:bmc:username": VIEWER}):
+            assert f"the account '{VIEWER}' has the role ReadOnly" in str(lab.runner("check"))
+    finally:
+        down(lab)
+
+
+def _blank(site: Site) -> Lab:
+    topology, pillar = sites.described(site, sites.RESULTS / site.name)
+    lab = Lab(pillar)
+    lab.verb("down")
+    given = {"distro": site.distro, "salt": site.salt, "topology": topology, "pillar": pillar}
+    words = [f"--{key}={value}" for key, value in given.items()]
+    lab.verb("up", *words, "--no-state-events", timeout=UP_SECONDS)
+    return lab
 
 
 def _wait_for_standby(lab: Lab) -> None:

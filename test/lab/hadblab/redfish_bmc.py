@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import bcrypt
+import flask
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -23,6 +24,9 @@ from sushy_tools.emulator import main as emulator
 from sushy_tools.emulator.resources.systems import fakedriver
 
 PORT = 443
+VIEWER = "viewer"
+"""A second account, with the same password, that may only read."""
+_ACCOUNTS = "/redfish/v1/AccountService/Accounts"
 # What the lab's power switch is told for each of Redfish's ResetTypes.
 _SWITCHED = {
     "On": ("power", "1"), "ForceOn": ("power", "1"), "ForceOff": ("power", "0"), "GracefulShutdown": ("power", "0"),
@@ -39,7 +43,7 @@ def configure(
     """
     _certificate(address, directory)
     hashed = bcrypt.hashpw(password.encode(), bcrypt.gensalt(4)).decode()
-    (directory / "htpasswd").write_text(f"{username}:{hashed}\n")
+    (directory / "htpasswd").write_text(f"{username}:{hashed}\n{VIEWER}:{hashed}\n")
     settings: dict[str, Any] = {
         "FAKE_DRIVER": True,
         "FAKE_SYSTEMS": [
@@ -99,11 +103,24 @@ def _turn(switch: Sequence[str], *words: str) -> str:
     return done.stdout.strip()
 
 
+def _accounts() -> flask.typing.ResponseReturnValue | None:
+    """Answer what the emulator lacks: each account reads its own entry (DSP0268, ManagerAccount), and one may do no more."""
+    request = flask.request
+    user = request.authorization.username if request.authorization else ""
+    if user == VIEWER and request.method != "GET":
+        return {"error": {"code": "Base.1.0.InsufficientPrivilege"}}, 403
+    return {
+        _ACCOUNTS: {"Members": [{"@odata.id": f"{_ACCOUNTS}/1"}]},
+        f"{_ACCOUNTS}/1": {"UserName": user, "RoleId": "ReadOnly" if user == VIEWER else "Operator"},
+    }.get(request.path)
+
+
 def main(file: Path) -> None:
     """Run the controller that a settings file describes."""
     given = json.loads(file.read_text(encoding="utf-8"))
     fakedriver.FakeDriver = driver(given.pop("switch"))
     sys.argv[1:] = configure(file.parent, **given)
+    emulator.app.before_request(_accounts)
     emulator.main()
 
 

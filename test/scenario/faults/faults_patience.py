@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables
+from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables, freeze_active
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage
 from scenario.wait import until
@@ -22,6 +22,11 @@ _RETURN = 40.0
 _SLOW, _DELAY, _TOO_SLOW = 15, 20, 25
 _PATHS = ("san1", "san2")
 _CABLES = ("hb1", "hb2")
+# Delays RAKP message 1 alone: payload type 0x12, behind the headers of IP, UDP and RMCP (IPMI 2.0, 13.6 and 13.27.3).
+_LATE_LOGIN = """set -e
+tc qdisc add dev {card} root handle 1: prio bands 4
+tc qdisc add dev {card} parent 1:4 netem delay 1300ms
+tc filter add dev {card} parent 1: protocol ip u32 match ip dport 623 0xffff match u8 0x12 0x3f at 33 flowid 1:4"""
 
 
 @contextmanager
@@ -104,6 +109,16 @@ def split_too_slowly(stage: Stage) -> None:
     stage.writer.wait_writing(time.monotonic(), COLD_START)
 
 
+def log_in_slowly(stage: Stage) -> None:
+    """The active node freezes, and its BMC answers a login only after 1.3 s."""
+    lab, card = stage.lab, stage.lab.vip["interface"]
+    lab.ask(stage.passive, _LATE_LOGIN.format(card=card))
+    try:
+        freeze_active(stage)
+    finally:
+        lab.ask(stage.passive, f"tc qdisc delete dev {card} root")
+
+
 def _slow_bmcs(stage: Stage, seconds: int) -> None:
     for node in stage.lab.nodes:
         stage.lab.verb("bmc", node, "--power-off-seconds", str(seconds))
@@ -114,6 +129,7 @@ SCENARIOS = (
     Scenario("array pauses for two minutes", pause_array, budget=_PAUSE + _RETURN, cases=("S4",)),
     Scenario("paths of both lost and back unevenly", return_unevenly, budget=_PAUSE + _RETURN, cases=("S3",)),
     Scenario("filesystem frozen under the general log", freeze_filesystem, budget=_FROZEN + CALM, cases=("S4",)),
+    Scenario("bmc answers a login late", log_in_slowly, fenced=("active",), budget=FAILOVER, cases=("F3",)),
     Scenario("split brain, slow bmcs", partial(split, seconds=_SLOW), fenced=("passive",), cases=("N2", "F5")),
     Scenario("split brain, nothing mounted, slow bmcs", partial(split_unmounted, seconds=_SLOW), perhaps=_BOTH,
              budget=FAILOVER, cases=("F5",)),

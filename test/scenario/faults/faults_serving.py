@@ -23,6 +23,9 @@ mariadb nova -e 'BEGIN; SELECT * FROM hadb_race;
 system mariadb nova -e "UPDATE hadb_race SET b = 1"
 UPDATE hadb_race SET a = 1; COMMIT; DROP TABLE hadb_race'"""
 
+_SORT = """CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400)) SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
+ALTER TABLE hadb_sort ADD INDEX (text); DROP TABLE hadb_sort"""
+
 
 def update_concurrently(stage: Stage) -> None:
     """Two clients change different columns of one row, as nova-conductor's workers do."""
@@ -90,6 +93,16 @@ def start_warm(stage: Stage) -> None:
     lab.ask(stage.passive, "mariadb nova --execute 'DROP TABLE hadb_warm'")
 
 
+def sort_on_disk(stage: Stage) -> None:
+    """An index is built that is larger than /tmp, which is in memory."""
+    lab = stage.lab
+    lab.ask(stage.active, "if mountpoint -q /tmp; then mount -o remount,size=8M /tmp; fi")
+    try:
+        lab.ask(stage.active, f'mariadb nova --execute "{_SORT}"', timeout=FAILOVER)
+    finally:
+        lab.ask(stage.active, "if mountpoint -q /tmp; then mount -o remount,size=50% /tmp; fi")
+
+
 def _pages(stage: Stage, node: str) -> int:
     ask = "mariadb --execute \"SHOW STATUS LIKE 'Innodb_buffer_pool_pages_data'\""
     return int(stage.lab.ask(node, ask).stdout.split()[-1])
@@ -97,6 +110,7 @@ def _pages(stage: Stage, node: str) -> int:
 
 SCENARIOS = (
     Scenario("concurrent updates of one row", update_concurrently),
+    Scenario("index larger than tmp", sort_on_disk),
     Scenario("commits stand still", block_commits, budget=2 * _LOCKED),
     Scenario("crash loop without a peer", crash_without_a_peer, budget=FAILOVER, explained=("db-server",), cases=("D4",)),
     Scenario("long transaction at a switchover", switch_over_a_long_transaction, fenced=("passive",), budget=FAILOVER),

@@ -124,7 +124,7 @@ RUNNER = (
     Runner("hadb.switchover", MASTER, {}, lambda a, k: a["result"] == f"{k.passive} has the database" and a["outage"].endswith(" s")),
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),
     Runner("hadb.history", MASTER, {"days": 1}, lambda a, k: f" {k.passive} -> {k.active}, " in a["history"][-1]
-           and a["history"][-1].endswith(": somebody moved, stopped or restarted the database")),
+           and a["history"][-1].count("hadb.switchover") == 1),
     Runner("hadb.why", MASTER, {}, lambda a, k: f" {k.passive} -> {k.active}, " in a["cause"] and len(a["journals"]) > 3),
     Runner("hadb.maintain", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} is empty")),
     Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is back, all proofs hold")),
