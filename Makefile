@@ -102,7 +102,7 @@ faults-played: $(NOVA)/.ready
 	mkdir -p build
 	HADB_FAULTS=all $(VENV)/bin/pytest -q $(PLAYED:%=test/scenario/test_%.py) --junit-xml=build/faults.xml
 
-tool-everywhere:
+tool-everywhere: $(NOVA)/.ready
 	HADB_FAULTS=all $(MAKE) -o setup tool
 
 upgrade-older:

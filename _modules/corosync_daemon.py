@@ -5,6 +5,7 @@ The second half of the module ``corosync``: Salt's loader joins files of one vir
 
 import hashlib
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 import salt.utils.path
@@ -14,6 +15,9 @@ from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.process import Result, run
 
 __virtualname__ = "corosync"
+
+# systemd removes its directory when the daemon ends, however it does.
+_DEVICE_RUNS = "/run/corosync-qdevice/corosync-qdevice.sock"
 
 
 def __virtual__() -> str:
@@ -52,7 +56,7 @@ def pending() -> dict[str, Any]:
 
     ``{"running": True, "version": "3.1.9", "file": "<sha256>", "impact": "none" | "reload" | "restart", "changes":
     {path: {"old": ..., "new": ...}}}``. The version is that of the running program, which may be older than the installed
-    one. When Corosync does not run nothing is pending.
+    one. ``device_due`` is added where ``corosync-qdevice`` has to start or to end. When Corosync does not run nothing is pending.
 
     CLI Example:
 
@@ -71,6 +75,9 @@ def pending() -> dict[str, Any]:
             raise Unreadable("corosync.conf", "there is no such file, but Corosync runs")
         changes = corosync_runtime.pending(_cmap("icmap"), corosync_conf.parse(text))
         facts["version"] = _version()
+        has_device = "quorum.device.model" in corosync_conf.flatten(corosync_conf.parse(text))
+        if has_device != Path(_DEVICE_RUNS).exists():
+            facts["device_due"] = True
     return {
         **facts,
         "impact": corosync_plan.impact(changes),

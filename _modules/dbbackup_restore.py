@@ -199,6 +199,11 @@ def restore_database(
 
 
 def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
+    if db_datadir.is_mount_point(datadir, mount_point):
+        raise Refused(
+            f"the data directory {datadir} is the mount point, which cannot be exchanged in one step",
+            "restore its databases one by one: `salt-run hadb.restore database=nova`",
+        )
     if not __salt__["dbinstance.place"](datadir, mount_point)["mounted"]:
         raise Refused(
             f"{mount_point} is not mounted on this node", "call this on the node that has the volume"

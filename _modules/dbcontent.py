@@ -252,18 +252,16 @@ def _sql(
             return db_sql.create_database(**args)
         case "database_alter":
             return db_sql.alter_database(**args)
-        case "account_create":
-            return db_sql.create_account(flavour, args["name"], args["host"], *_stored(flavour, password_key))
-        case "account_password":
-            return db_sql.alter_account(flavour, args["name"], args["host"], *_stored(flavour, password_key))
+        case "account_create" | "account_password":
+            sql = db_sql.create_account if function == "account_create" else db_sql.alter_account
+            plugin = args.get("plugin", "")
+            stored = [db_password.stored(flavour, one, plugin) for one in _passwords(password_key)]
+            return sql(flavour, args["name"], args["host"], *stored, plugin=plugin)
+        case "account_tls":
+            return db_sql.require_tls(**args)
         case "grant":
             return db_sql.grant(args["name"], args["host"], args["database"], args["privileges"])
     raise Invalid([f"dbcontent.complete cannot do {function!r}"])
-
-
-def _stored(flavour: str, password_key: str) -> list[bytes]:
-    """Return the pillar's passwords for an account in the form that the server stores."""
-    return [db_password.stored(flavour, one) for one in _passwords(password_key)]
 
 
 def _passwords(key: str) -> list[str]:

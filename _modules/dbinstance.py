@@ -60,13 +60,16 @@ def place(datadir: str, mount_point: str) -> dict[str, Any]:
     """
     mountinfo = files.text("/proc/self/mountinfo")
     there = pathlib.Path(datadir)
-    found = there.is_dir()
+    found, draft = there.is_dir(), pathlib.Path(db_datadir.partial_of(datadir, mount_point))
+    is_root = db_datadir.is_mount_point(datadir, mount_point)
+    names = sorted(entry.name for entry in there.iterdir()) if found else []
     return {
         "mounted": db_datadir.mounted(mountinfo, mount_point),
-        "entries": sorted(entry.name for entry in there.iterdir()) if found else None,
+        "entries": [name for name in names if not is_root or name not in db_datadir.HOUSEKEEPING] if found else None,
         "signs": [sign for sign in db_datadir.SIGNS.values() if (there / sign).exists()],
         "owner": there.stat().st_uid if found else None,
-        "partial": pathlib.Path(db_datadir.partial_of(datadir)).exists(),
+        "partial": draft.exists(),
+        **({"moving": True} if is_root and _is_complete(draft) else {}),
     }
 
 
@@ -107,11 +110,34 @@ def initialise(datadir: str, flavour: str, user: str = "mysql", config: str = CO
 
         salt db1 dbinstance.initialise /dbmnt/mysql mariadb
     """
-    draft, account = pathlib.Path(db_datadir.partial_of(datadir)), pwd.getpwnam(user)
+    draft, account = _draft(datadir), pwd.getpwnam(user)
+    is_root = draft.parent == pathlib.Path(datadir)
+    if not (is_root and _is_complete(draft)):
+        _make(draft, flavour, account, config)
+    if is_root:
+        os.chown(datadir, account.pw_uid, account.pw_gid)
+        for entry in sorted(draft.iterdir(), key=lambda entry: entry.name == db_datadir.MARKER):
+            entry.rename(draft.parent / entry.name)
+        draft.rmdir()
+    else:
+        draft.rename(datadir)
+    _run(["sync", "--file-system", datadir])
+
+
+def _draft(datadir: str) -> pathlib.Path:
+    is_root = db_datadir.mounted(files.text("/proc/self/mountinfo"), datadir)
+    return pathlib.Path(db_datadir.partial_of(datadir, datadir if is_root else ""))
+
+
+def _is_complete(draft: pathlib.Path) -> bool:
+    return (draft / db_datadir.MARKER).exists() and not (draft / db_datadir.PARTIAL).exists()
+
+
+def _make(draft: pathlib.Path, flavour: str, account: pwd.struct_passwd, config: str) -> None:
     draft.mkdir(mode=0o700)
     (draft / db_datadir.PARTIAL).touch()
     os.chown(draft, account.pw_uid, account.pw_gid)
-    _run(db_server.initialise(flavour, str(draft), user, config), timeout=_SECONDS_TO_INITIALISE)
+    _run(db_server.initialise(flavour, str(draft), account.pw_name, config), timeout=_SECONDS_TO_INITIALISE)
     if flavour == "mysql":
         _start(str(draft), flavour, config)
         db_client.execute(__salt__["cmd.run_all"], db_server.ROOT_BY_SOCKET, db_server.SOCKET)
@@ -124,8 +150,6 @@ def initialise(datadir: str, flavour: str, user: str = "mysql", config: str = CO
     (draft / db_datadir.PARTIAL).unlink()
     # On the volume before it has its name, and the name before anybody is told.
     _run(["sync", "--file-system", str(draft)])
-    draft.rename(datadir)
-    _run(["sync", "--file-system", datadir])
 
 
 def discard_partial(datadir: str) -> None:
@@ -140,7 +164,7 @@ def discard_partial(datadir: str) -> None:
 
         salt db1 dbinstance.discard_partial /dbmnt/mysql
     """
-    draft = pathlib.Path(db_datadir.partial_of(datadir))
+    draft = _draft(datadir)
     if pids := _using(str(draft)):
         raise Refused(f"{draft} is still used by process {', '.join(map(str, pids))}", "wait until it has ended")
     shutil.rmtree(draft)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import grp
 import pathlib
 import pwd
+from collections.abc import Callable
 from typing import Any
 
 from hadb_core import files
@@ -30,8 +31,11 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def identities() -> dict[str, Any]:
+def identities(wanted: dict[str, Any] | None = None) -> dict[str, Any]:
     """Return the accounts of this node: ``{"users": {name: [uid, gid]}, "groups": {name: gid}}``.
+
+    wanted
+        ``name``, ``group``, ``uid`` and ``gid`` of an account to ask for as well: a directory service need not list its own.
 
     CLI Example:
 
@@ -39,9 +43,13 @@ def identities() -> dict[str, Any]:
 
         salt 'db*' dbnode.identities
     """
+    users, groups = pwd.getpwall(), grp.getgrall()
+    if wanted:
+        users += [*_found(pwd.getpwnam, wanted["name"]), *_found(pwd.getpwuid, wanted["uid"])]
+        groups += [*_found(grp.getgrnam, wanted["group"]), *_found(grp.getgrgid, wanted["gid"])]
     return {
-        "users": {user.pw_name: (user.pw_uid, user.pw_gid) for user in pwd.getpwall()},
-        "groups": {group.gr_name: group.gr_gid for group in grp.getgrall()},
+        "users": {user.pw_name: (user.pw_uid, user.pw_gid) for user in users},
+        "groups": {group.gr_name: group.gr_gid for group in groups},
     }
 
 
@@ -208,6 +216,13 @@ def write(path: str, text: str) -> None:
         salt db1 dbnode.write /etc/hadb/my.cnf '[mysqld]'
     """
     files.replace(path, text)
+
+
+def _found(look_up: Callable[[Any], Any], key: str | int) -> list[Any]:
+    try:
+        return [look_up(key)]
+    except KeyError:
+        return []
 
 
 def _masked(unit: str) -> bool:

@@ -13,6 +13,7 @@ from hadb_core import files
 from hadb_core.database import db_client, db_config, db_fitness, db_node
 from hadb_core.errors import NotReady, Refused
 from hadb_core.process import run
+from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 
 __virtualname__ = "dbnode"
 
@@ -85,7 +86,7 @@ def _config(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
             f"option file {path} is missing", "run `state.apply hadb.database` on this node"
         )
         return
-    if database["user"]["name"] not in __salt__["dbnode.identities"]()["users"]:
+    if database["user"]["name"] not in __salt__["dbnode.identities"](database["user"])["users"]:
         return  # as nobody else can it be asked
     found = __salt__["dbtrial.faults"](
         text, database["flavour"], database["binary"], database["settings"], start=False
@@ -99,7 +100,7 @@ def _config(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 
 def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    there = __salt__["dbnode.identities"]()
+    there = __salt__["dbnode.identities"](user)
     wanted = db_node.Identity(user["name"], user["group"], user["uid"], user["gid"], user["home"])
     try:
         if db_node.plan_identity(there["users"], there["groups"], wanted):
@@ -112,7 +113,8 @@ def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 def _port(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
     # Where the instance is, its own server listens.
-    if Path(database["datadir"], "mysql").is_dir():
+    datadir = Path(database["datadir"])
+    if (datadir / "mysql").is_dir() and (datadir.is_mount() or str(datadir) != PACKAGE_DATADIR):
         return
     taken = list(db_fitness.taken(database["port"], [files.read(table) or "" for table in _SOCKETS]))
     if taken and __salt__["dbinstance.ping"](database["socket"]):

@@ -7,6 +7,7 @@ instance on the volume is read or written.
 from __future__ import annotations
 
 import contextlib
+import functools
 import hashlib
 import os
 import pathlib
@@ -25,11 +26,13 @@ from hadb_core.database import (
     db_fixed,
     db_memory,
     db_server,
+    db_tls,
     db_trial,
 )
-from hadb_core.errors import CommandFailed, NotReady, Refused
+from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE
+from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 
 __virtualname__ = "dbtrial"
 
@@ -77,11 +80,9 @@ def faults(
     """
     program = db_client.server(flavour, binary)
     keys, chosen = db_config.keys(flavour, settings or {}), db_config.of_server(text)
-    found = []
-    if lacking := db_memory.lacking(chosen, _memory()):
-        found.append((db_memory.largest(chosen), lacking))
+    found = _too_large(chosen)
     datadir = pathlib.Path(chosen["datadir"])
-    absent = "" if datadir.is_dir() else str(datadir.parent)
+    absent = _absent(datadir)
     user = chosen.get("user", "mysql")
     for name, place in db_trial.places(text, absent).items():
         if not _writable(user, place):
@@ -94,21 +95,58 @@ def faults(
     mark = _mark(text, program)
     if not start and files.read(_ACCEPTED) == mark:
         return _sentences(found, chosen, keys)
-    with _directory(user, db_trial.NEEDED[flavour]) as directory:
-        # Whoever looks for a second server on this node by its name must not find the trial.
-        named = pathlib.Path(directory, db_trial.NAME)
-        named.symlink_to(program)
-        tried = db_trial.text(text, directory, absent)
-        if flavour == "mysql" and "basedir" not in chosen:
-            # MySQL looks for its plugins and messages from where its program is called.
-            tried += f"basedir = {pathlib.Path(program).resolve().parents[1]}\n"
-        program = str(named)
+    with _trial(text, flavour, program) as (directory, program, tried):
         told = _complaints(tried, keys, lambda config: _ask(flavour, program, directory, config))
         if start and not told:
             told = _complaints(tried, keys, lambda config: _start(flavour, program, directory, config))
     if not told:
         files.replace(_ACCEPTED, mark)
     return _sentences(found + told, chosen, keys)
+
+
+def variables(document: dict[str, Any]) -> dict[str, str]:
+    """Return the variables of a trial server that is started with what the pillar says; ``Refused`` where it does not start.
+
+    document
+        The merged settings, as ``hadb.document`` returns them.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbtrial.variables "$(cat document.json)"
+    """
+    database = document["database"]
+    flavour, text = database["flavour"], db_config.render(db_config.of_pillar(database))
+    with _trial(text, flavour, db_client.server(flavour, database["binary"])) as (directory, program, tried):
+        file = f"{directory}/variables"
+        tried = f"{db_trial.without(tried, 'secure_file_priv')}secure_file_priv = {directory}\n"
+        if said := _start(flavour, program, directory, tried, db_trial.dump(flavour, file)):
+            raise Refused(
+                f"a trial server does not start: {db_trial.complaint(said, {})[1]}",
+                "correct hadb:database:settings",
+            )
+        if not (found := db_trial.variables(files.read(file) or "")):
+            raise Unreadable("the trial server", "it has started, and has not told its variables")
+        return found
+
+
+@contextlib.contextmanager
+def _trial(text: str, flavour: str, program: str) -> Iterator[tuple[str, str, str]]:
+    """Give the directory, the program and the option file for trials of an option file."""
+    chosen = db_config.of_server(text)
+    with _directory(chosen.get("user", "mysql"), db_trial.NEEDED[flavour]) as directory:
+        # Whoever looks for a second server on this node by its name must not find the trial.
+        named = pathlib.Path(directory, db_trial.NAME)
+        named.symlink_to(program)
+        tried = db_trial.text(text, directory, _absent(pathlib.Path(chosen["datadir"])))
+        if db_tls.IDENTITY in text and not pathlib.Path(db_tls.IDENTITY).exists():
+            # A dry run has not installed it.
+            tried = functools.reduce(db_trial.without, db_tls.SETTINGS, tried)
+        if flavour == "mysql" and "basedir" not in chosen:
+            # MySQL looks for its plugins and messages from where its program is called.
+            tried += f"basedir = {pathlib.Path(program).resolve().parents[1]}\n"
+        yield directory, str(named), tried
 
 
 def _sentences(found: list[tuple[str, str]], chosen: dict[str, str], keys: dict[str, str]) -> list[str]:
@@ -127,7 +165,7 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
     document
         The merged settings, as ``hadb.document`` returns them.
 
-    The sentences of :func:`faults`. Where no server is installed yet nothing is known, and nothing is said.
+    The sentences of :func:`faults`. Where no server is installed yet only the memory is compared.
 
     CLI Example:
 
@@ -136,10 +174,7 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
         salt 'db*' dbtrial.of_pillar "$(salt-call --local --out json hadb.document)"
     """
     database = document["database"]
-    same = ("flavour", "datadir", "socket", "pid_file", "error_log", "port", "bind_address", "settings")
-    text = db_config.render(
-        db_config.Server(**{key: database[key] for key in same}, user=database["user"]["name"])
-    )
+    text = db_config.render(db_config.of_pillar(database))
     path = database["config_file"]
     try:
         return faults(
@@ -151,12 +186,35 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
             path,
         )
     except NotReady:
-        return []
+        chosen = db_config.of_server(text)
+        return _sentences(
+            _too_large(chosen), chosen, db_config.keys(database["flavour"], database["settings"])
+        )
+
+
+def _too_large(chosen: dict[str, str]) -> list[tuple[str, str]]:
+    lacking = db_memory.lacking(chosen, _memory())
+    return [(db_memory.largest(chosen), lacking)] if lacking else []
+
+
+def _absent(datadir: pathlib.Path) -> str:
+    """Return where the volume would be mounted, if it is not."""
+    if not datadir.is_dir():
+        return str(datadir.parent)
+    return "" if _is_mounted(datadir) else str(datadir)
+
+
+def _is_mounted(datadir: pathlib.Path) -> bool:
+    # The mount point is there on both nodes, and may hold the package's own instance.
+    return datadir.is_dir() and (
+        datadir.is_mount() or (str(datadir) != PACKAGE_DATADIR and any(datadir.iterdir()))
+    )
 
 
 def _is_made(datadir: pathlib.Path) -> bool:
     """Return whether there is an instance: on the volume, or on the other node by what the cluster manages."""
-    return (datadir / "mysql").is_dir() or f'"{datadir}"' in (files.read(CIB_FILE) or "")
+    is_here = _is_mounted(datadir) and (datadir / "mysql").is_dir()
+    return is_here or f'"{datadir}"' in (files.read(CIB_FILE) or "")
 
 
 def _zone_is_known(zone: str, chosen: dict[str, str], path: str) -> bool:
@@ -193,7 +251,7 @@ def _ask(flavour: str, program: str, directory: str, config: str) -> str:
     return _said(db_trial.question(flavour, program, file), db_trial.SECONDS_TO_ANSWER)
 
 
-def _start(flavour: str, program: str, directory: str, config: str) -> str:
+def _start(flavour: str, program: str, directory: str, config: str, sql: str = "") -> str:
     file = _file(directory, config)
     data = pathlib.Path(directory, "data")
     shutil.rmtree(data, ignore_errors=True)
@@ -201,9 +259,13 @@ def _start(flavour: str, program: str, directory: str, config: str) -> str:
     owner = pathlib.Path(directory).stat()
     os.chown(data, owner.st_uid, owner.st_gid)
     init_file = pathlib.Path(directory, "init.sql")
-    init_file.write_text("SHUTDOWN;\n", encoding="ascii")
+    init_file.write_text(f"{sql}SHUTDOWN;\n", encoding="ascii")
     argv = db_trial.start(flavour, program, file, str(init_file), config)
-    return _said(argv, db_trial.SECONDS_TO_START + 30)
+    said = _said(argv, db_trial.SECONDS_TO_START + 30)
+    if flavour == "mysql" and sql and not said:
+        # It has only made its instance.
+        return _said([*argv[:-1], f"--init-file={init_file}"], db_trial.SECONDS_TO_START + 30)
+    return said
 
 
 def _said(argv: list[str], seconds: int) -> str:

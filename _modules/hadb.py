@@ -8,6 +8,7 @@ import os
 import socket
 import sys
 import time
+from collections.abc import Mapping
 from pathlib import Path
 
 import salt.utils.hashutils
@@ -29,6 +30,9 @@ __virtualname__ = "hadb"
 _PARAMETERS = "hadb.parameters"
 # On a master: which cluster is meant, see hadb_clusters.py.
 _CLUSTER = "hadb_cluster"
+_GIVEN = "hadb.given"
+# Among the options where the pillar is the files' own, see hadb_salt.py.
+_OF_A_RUNNER = "hadb_runner"
 _DEFAULTS = "hadb/parameters/defaults.yaml"
 # Seconds for which the formula's own parameters are not read again. A minion that does not fork its jobs
 # (`multiprocessing: False`) would keep them for ever.
@@ -62,28 +66,53 @@ def _pillar():
         # Only masters have what it needs, and the time for it.
         import hadb_clusters
 
-        __context__[_CLUSTER, name] = hadb_clusters.pillar(__opts__, str(name))
+        minion, pillar = hadb_clusters.pillar(__opts__, str(name))
+        __context__[_CLUSTER, name] = minion, documents.merge(pillar, _given())
     return __context__[_CLUSTER, name]
 
 
+def _given():
+    """Return what an orchestration's ``pillar=`` says of hadb. Salt has merged it already, and does not tell what it was."""
+    if not _on_master() or "hadb" not in __pillar__ or __opts__.get(_OF_A_RUNNER):
+        return {}
+    if _GIVEN not in __context__:
+        import hadb_clusters
+
+        saved = hadb_clusters.compiled(__opts__, __opts__["id"], __opts__["grains"])
+        __context__[_GIVEN] = documents.beyond({"hadb": __pillar__["hadb"]}, saved)
+    return __context__[_GIVEN]
+
+
+def _formula():
+    """Return the formula's environment and its own layers; every SLS of a run asks, and each question costs two of the master's answers."""
+    read, found = __context__.get(_PARAMETERS, (0, None))
+    if found is None or time.monotonic() - read > _RUN:
+        found = _read_formula()
+        __context__[_PARAMETERS] = (time.monotonic(), found)
+    return found
+
+
 def _parameters():
-    """Return the formula's own layers; every SLS of a run asks for them, and each question costs two of the master's answers."""
-    read, parameters = __context__.get(_PARAMETERS, (0, None))
-    if parameters is None or time.monotonic() - read > _RUN:
-        parameters = _read_parameters()
-        __context__[_PARAMETERS] = (time.monotonic(), parameters)
-    return parameters
+    return _formula()[1]
 
 
-def _read_parameters():
-    """Return the defaults and what differs on the nodes' family of systems; the master may be of any."""
+def _read_formula():
+    """Return the environment, the defaults and what differs on the nodes' family of systems; the master may be of any."""
+    site, own = _pillar()[1].get("hadb"), __opts__.get("saltenv")
+    named = (own != "base" and own) or (isinstance(site, Mapping) and site.get("saltenv"))
+    environment = str(named or "base")
+    defaults = __salt__["cp.get_file_str"](f"salt://{_DEFAULTS}", environment)
+    if not defaults:
+        having = _environments(_DEFAULTS)
+        if named or len(having) != 1 or having == ["base"]:
+            raise Refused(*first_look.no_formula(_DEFAULTS, having, environment))
+        (environment,) = having
+        defaults = __salt__["cp.get_file_str"](f"salt://{_DEFAULTS}", environment)
     family = "Debian" if _on_master() else __grains__["os_family"]
-    texts = [__salt__["cp.get_file_str"](f"salt://{name}") for name in (_DEFAULTS, f"hadb/parameters/os_family/{family}.yaml")]
-    if not texts[0]:
-        raise Refused(*first_look.no_formula(_DEFAULTS, _environments(_DEFAULTS)))
-    if not texts[1]:
+    differs = __salt__["cp.get_file_str"](f"salt://hadb/parameters/os_family/{family}.yaml", environment)
+    if not differs:
         raise Refused(f"hadb runs on Debian and its family; this node runs {family}")
-    return [salt.utils.yaml.safe_load(text) for text in texts]
+    return environment, [salt.utils.yaml.safe_load(text) for text in (defaults, differs)]
 
 
 def _environments(name):
@@ -144,9 +173,41 @@ def faults():
         salt db1 hadb.faults
     """
     missing = _no_pillar()
-    return [missing] if missing else document_faults.of_pillar(
-        *_parameters(), _release(), _pillar()[1].get("hadb")
-    )
+    if missing:
+        return [missing]
+    found = document_faults.of_pillar(*_parameters(), _release(), _pillar()[1].get("hadb"))
+    return found or document_faults.of_one_run(_given().get("hadb", {}))
+
+
+def this_run():
+    """
+    Return what the nodes have to be told for this run: ``saltenv`` unless it is ``base``, and a ``pillar`` that was given for it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 hadb.this_run
+    """
+    environment, given = _formula()[0], _given()
+    has_secrets = document_faults.of_one_run(given.get("hadb", {}))
+    return {
+        **({"saltenv": environment} if environment != "base" else {}),
+        **({"pillar": given} if given and not has_secrets else {}),
+    }
+
+
+def release():
+    """
+    Return the release of hadb that this minion's modules are of.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' hadb.release
+    """
+    return VERSION
 
 
 def version(code=None, refresh=False):

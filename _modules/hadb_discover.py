@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core.database import db_memory
+from hadb_core.pillar import discovery
 from hadb_core.process import run
 
 __virtualname__ = "hadb"
@@ -58,7 +59,7 @@ def surroundings(seconds: int = 10) -> dict[str, Any]:
     }
     return {
         "hostname": socket.gethostname(),
-        "address": _towards(str(__opts__["master_ip"])),
+        "address": discovery.own_address(_towards(str(__opts__["master_ip"])), _named(), addresses),
         "interfaces": addresses,
         "heard": _heard(seconds),
         "luns": [
@@ -90,6 +91,13 @@ def _portals() -> list[str]:
         with contextlib.suppress(OSError, ValueError):
             found.add(str(ipaddress.ip_address(file.read_text(encoding="ascii").strip())))
     return sorted(found)
+
+
+def _named() -> list[str]:
+    """Return the addresses that this node's name stands for."""
+    with contextlib.suppress(OSError):
+        return [str(found[4][0]) for found in socket.getaddrinfo(socket.gethostname(), None)]
+    return []
 
 
 def _towards(host: str) -> str:

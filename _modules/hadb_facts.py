@@ -17,6 +17,7 @@ import salt.utils.path
 import salt.version
 
 from hadb_core import VERSION, files, notices
+from hadb_core.database import db_tls
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import redfish
 from hadb_core.orch import firewall
@@ -42,13 +43,15 @@ def _run(argv: list[str], **how: Any) -> Result:
     return run(__salt__["cmd.run_all"], argv, **how)
 
 
-def facts(topics: Iterable[str]) -> dict[str, Any]:
+def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dict[str, Any]:
     """
     Return what this node knows about the given topics.
 
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
         ``reservations``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``.
+    pillar
+        What counts besides the minion's own for this job, as for ``state.apply``.
 
     Each topic's value is its facts, or ``{"error": text}`` when it could not be read.
 
@@ -64,10 +67,11 @@ def facts(topics: Iterable[str]) -> dict[str, Any]:
         raise Refused(
             f"hadb on this minion does not know the topics {', '.join(unknown)}", "`salt-run hadb.check`"
         )
-    settings = __salt__["hadb.document"]()
-    if not settings.get("nodes"):
-        raise Refused(__salt__["hadb.faults"]()[0])
-    return {topic: _gather(topic, settings) for topic in topics}
+    with documents.overlaid(__pillar__, pillar):
+        settings = __salt__["hadb.document"]()
+        if not settings.get("nodes"):
+            raise Refused(__salt__["hadb.faults"]()[0])
+        return {topic: _gather(topic, settings) for topic in topics}
 
 
 def answering(addresses: list[str]) -> dict[str, str | None]:
@@ -274,6 +278,13 @@ def _own_word(settings: Settings) -> list[notices.Notice]:
     return notices.of_passive(__salt__["cmd.run_all"], socket.gethostname())
 
 
+def _settings(settings: Settings) -> list[str]:
+    found: list[str] = __salt__["dbtrial.of_pillar"](settings)
+    if "tls" in settings["database"]:
+        found += __salt__["dbtls.status"](db_tls.names(settings), settings["database"]["socket"])["faults"]
+    return found
+
+
 def _backup(settings: Settings) -> dict[str, Any]:
     logged = settings["backup"].get("log")
     unsaved = __salt__["dbbackup.unsaved"](settings["database"]["socket"]) if logged else []
@@ -296,5 +307,5 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),
     "backup": _backup,
     "configuration": lambda settings: __salt__["pacemaker.objections"](settings),
-    "settings": lambda settings: __salt__["dbtrial.of_pillar"](settings),
+    "settings": _settings,
 }

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import contextlib
 import grp
 import pwd
-from collections.abc import Mapping
+import socket
 from typing import Any
 
-import salt.utils.path
-
-from hadb_core.process import run
+from hadb_core import files
+from hadb_core.adoption import items, of_cluster, of_corosync, of_server
+from hadb_core.corosync import corosync_conf
+from hadb_core.pacemaker import cib_wanted, forecast
+from hadb_core.storage import lvm_report
 
 __virtualname__ = "hadb"
 
-_GROUPS = ("mysqld", "server", "mariadb", "mariadbd")
-_CONFIG, _USER = "/etc/mysql/my.cnf", "mysql"
+_USER = "mysql"
+_MOUNTS = "/proc/self/mounts"
 
 
 def __virtual__() -> str:
@@ -26,7 +29,8 @@ def living() -> dict[str, Any]:
     Return the cluster, the volume groups and the server's options of a node that hadb did not build; no pillar is needed.
 
     ``objects`` (as in ``pacemaker.configuration``, secrets hidden), ``corosync`` (its file), ``luns`` (WWID and volume group),
-    ``options`` (what the option file tells the server; nothing where no server is installed) and ``user`` (its account).
+    ``addresses`` (what the host names in that file stand for here), ``server`` (``dbliving.server``), its ``options`` (nothing
+    where it does not run), ``types`` (of the cluster's filesystems that are mounted here) and ``user`` (the server's account).
     ``salt-run hadb.discover db1 db2`` makes a pillar of it.
 
     CLI Example:
@@ -36,28 +40,73 @@ def living() -> dict[str, Any]:
         salt 'db*' hadb.living
     """
     objects = __salt__["pacemaker.configuration"]()["objects"]
-    server: Mapping[str, str] = next((facts for facts in objects.values() if "param datadir" in facts), {})
+    points = [
+        facts["param directory"].rstrip("/") for facts in objects.values() if "param directory" in facts
+    ]
+    server, text = __salt__["dbliving.server"](points), __salt__["corosync.configuration"]()
+    options = server.get("options", {})
     return {
         "objects": objects,
-        "corosync": __salt__["corosync.configuration"](),
+        "corosync": text,
+        "addresses": _addresses(text or ""),
         "luns": {lun["wwid"]: lun["pv"]["vg"] for lun in __salt__["halvm.luns"]() if lun["pv"]},
-        "options": _options(server.get("param config", _CONFIG)),
-        "user": _account(server),
+        "server": server,
+        "options": options,
+        "types": {
+            row[1]: row[2] for row in map(str.split, files.text(_MOUNTS).splitlines()) if row[1] in points
+        },
+        "user": _account(options.get("user") or _USER),
     }
 
 
-def _options(config: str) -> dict[str, str]:
-    """Return what a server would be told by an option file and all that it includes."""
-    if not salt.utils.path.which("my_print_defaults"):
-        return {}
-    said = run(__salt__["cmd.run_all"], ["my_print_defaults", f"--defaults-file={config}", *_GROUPS]).out
-    pairs = (line.removeprefix("--").partition("=") for line in said.splitlines() if line.startswith("--"))
-    return {name.replace("-", "_"): value for name, _, value in pairs}
+def adoption() -> dict[str, list[str]]:
+    """
+    Return what ``salt-run hadb.adopt`` would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
+
+    The CIB, corosync.conf and whether the server takes the pillar's settings; where the database runs also its mount, variables and
+    accounts. Nothing is changed.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' hadb.adoption
+    """
+    settings = __salt__["hadb.document"]()
+    storage, cib = settings["storage"], forecast.cib(__salt__["cmd.run_all"])
+    faults = __salt__["hadb.facts"](["settings"])["settings"]
+    found = [
+        *of_cluster.items(cib, cib_wanted.wanted(settings)),
+        *of_corosync.items(__salt__["corosync.configuration"]() or "", settings),
+        *(
+            items.refused(socket.gethostname(), None, one)
+            for one in (faults.values() if isinstance(faults, dict) else faults)
+        ),
+    ]
+    if not __salt__["halvm.occupant"](storage["filesystem"]["mount_point"]):
+        return items.by_fate(found)
+    devices = (
+        f"/dev/{storage['vg']}/{storage['lv']}",
+        f"/dev/mapper/{lvm_report.dm_name(storage['vg'], storage['lv'])}",
+    )
+    found += of_server.mount(files.text(_MOUNTS), storage, devices)
+    return items.joined({"node": items.by_fate(found), "server": __salt__["dbliving.adoption"](settings)})
 
 
-def _account(server: Mapping[str, str]) -> dict[str, Any]:
+def _addresses(text: str) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {}
+    for path, name in corosync_conf.flatten(corosync_conf.parse(text)).items():
+        if path.endswith("_addr"):
+            with contextlib.suppress(OSError):
+                found[name] = [
+                    str(one[4][0]) for one in socket.getaddrinfo(name, None, type=socket.SOCK_DGRAM)
+                ]
+    return found
+
+
+def _account(name: str) -> dict[str, Any]:
     try:
-        known = pwd.getpwnam(server.get("param user", _USER))
+        known = pwd.getpwnam(name)
     except KeyError:
         return {}
     return {

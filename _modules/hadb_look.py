@@ -6,6 +6,7 @@ from typing import Any
 
 from hadb_core import resources
 from hadb_core.findings import is_error
+from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
 
 __virtualname__ = "hadb"
@@ -26,6 +27,8 @@ def look(
     sls: list[str],
     queue: int = 1,
     code: dict[str, str] | None = None,
+    pillar: dict[str, Any] | None = None,
+    saltenv: str | None = None,
 ) -> dict[str, Any]:
     """
     Return facts, the answers of other functions, and what SLS files would change.
@@ -40,6 +43,8 @@ def look(
         How many jobs may wait on this minion until the prediction begins.
     code
         As for ``hadb.version``.
+    pillar, saltenv
+        As for ``state.apply``.
 
     ``{"hadb.version": {...}, "hadb.facts": {...}, "states": {...}, "corosync.pending": {...}}``. Where this minion lacks some of the
     code there is only the version; where the database does not run there are only the facts: the steps that follow look at the rest
@@ -54,11 +59,16 @@ def look(
     version = __salt__["hadb.version"](code)
     if version["outdated"] or version["stale"]:
         return {"hadb.version": version}
-    with asking_once(*_STEADY):
-        return {"hadb.version": version, **_look(topics, questions, sls, queue)}
+    how = {
+        "queue": queue,
+        **({"pillar": pillar} if pillar else {}),
+        **({"saltenv": saltenv} if saltenv else {}),
+    }
+    with asking_once(*_STEADY), documents.overlaid(__pillar__, pillar):
+        return {"hadb.version": version, **_look(topics, questions, sls, how)}
 
 
-def _look(topics: list[str], questions: list[str], sls: list[str], queue: int) -> dict[str, Any]:
+def _look(topics: list[str], questions: list[str], sls: list[str], how: dict[str, Any]) -> dict[str, Any]:
     facts = __salt__["hadb.facts"](topics)
     cluster = facts["cluster"]
     if is_error(cluster) or not cluster["resources"].get(resources.SERVER, {}).get("active"):
@@ -66,7 +76,7 @@ def _look(topics: list[str], questions: list[str], sls: list[str], queue: int) -
     # While there is no database clients are tried for long.
     facts.update(__salt__["hadb.facts"](["clients"]))
     found = {"hadb.facts": facts, **{name: __salt__[name]() for name in questions}}
-    found["states"] = __salt__["state.sls"](",".join(sls), test=True, queue=queue)
+    found["states"] = __salt__["state.sls"](",".join(sls), test=True, **how)
     # Of the states that would fail; this job has not.
     __context__.pop("retcode", None)
     return found

@@ -108,12 +108,13 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
         known = told.pop("hadb.facts")
         if all(topic in one for one in known.values() for topic in topics):
             return {node: {topic: one[topic] for topic in topics} for node, one in known.items()}
-    answered = ask("hadb.facts", [topics], quick=quick)
+    given = {key: value for key, value in __salt__["hadb.this_run"]().items() if key == "pillar"} or None
+    answered = ask("hadb.facts", [topics], given, quick=quick)
     broken = [node for node, why in answered["failed"].items() if not why["silent"]]
     if broken:
         again = {node: minion for node, minion in _nodes().items() if node in broken}
         if _synced(again)["changes"]:
-            second = ask("hadb.facts", [topics], nodes=again, quick=quick)
+            second = ask("hadb.facts", [topics], given, nodes=again, quick=quick)
             answered["found"].update(second["found"])
             answered["failed"] = {**answered["failed"], **second["failed"]}
     failed = {
@@ -171,7 +172,7 @@ def older() -> str:
     """
     if __opts__.get("__role") != "master":
         return ""
-    return first_look.older(__salt__["hadb.version"](_code((*_KINDS, "runners")))["outdated"])
+    return first_look.older(__salt__["hadb.version"](_code((*_KINDS, "runners")))["outdated"], _environment())
 
 
 def _in_time(minions: Collection[str], function: str, **how: Any) -> dict[str, Any]:
@@ -207,8 +208,10 @@ def _synced(nodes: Mapping[str, str], refresh: bool = False) -> dict[str, Any]:
         # To ask it again would take as long again.
         return {"changes": {}, "findings": _told(silent)}
     if held["failed"] or any(version["outdated"] for version in held["found"].values()):
+        # A sync removes what none of its environments has.
+        where = {} if _environment() == "base" else {"saltenv": f"base,{_environment()}"}
         for kind in _KINDS:
-            synced = ask(f"saltutil.sync_{kind}", kwarg={"refresh": True}, nodes=nodes)
+            synced = ask(f"saltutil.sync_{kind}", kwarg={"refresh": True, **where}, nodes=nodes)
             if synced["failed"]:
                 return {"changes": changes, "findings": _told(synced["failed"])}
             new = {
@@ -241,12 +244,20 @@ def _accepted() -> set[str]:
     return hadb_clusters.accepted(__opts__)
 
 
+def _environment() -> str:
+    """Return the formula's; where it is not found, ``hadb.faults`` says so."""
+    with contextlib.suppress(Refused):
+        return str(__salt__["hadb.this_run"]().get("saltenv", "base"))
+    return "base"
+
+
 def _code(kinds: Iterable[str]) -> dict[str, str]:
     """Return the checksums of what the master's file server would sync: ``{"modules/halvm.py": checksum}``."""
     files = salt.fileserver.Fileserver(__opts__)
-    paths = [path for kind in kinds for path in files.file_list({"saltenv": "base", "prefix": f"_{kind}/"})]
+    where = {"saltenv": _environment()}
+    paths = [path for kind in kinds for path in files.file_list({**where, "prefix": f"_{kind}/"})]
     return {
-        path.removeprefix("_"): files.file_hash({"saltenv": "base", "path": path})["hsum"]
+        path.removeprefix("_"): files.file_hash({**where, "path": path})["hsum"]
         for path in paths
         if path.endswith(".py")
     }

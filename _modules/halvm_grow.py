@@ -26,7 +26,7 @@ def filesystem_size(vg, lv, fstype):
     vg, lv
         The volume.
     fstype
-        ``ext4``.
+        ``ext4`` or ``xfs``.
 
     Returns bytes. Raises ``CommandFailed`` when the volume holds no such filesystem or cannot be read.
 
@@ -40,6 +40,8 @@ def filesystem_size(vg, lv, fstype):
     if not have["active"]:
         return None
     _known(fstype)
+    if fstype == "xfs":
+        return storage_grow.parse_xfs_size(_run("xfs_info", next(iter(have["mounted_at"]), have["device"])).out)
     return storage_grow.parse_ext4_size(_run("dumpe2fs", "-h", have["device"]).out)
 
 
@@ -100,7 +102,7 @@ def resizefs(vg, lv, fstype):
     vg, lv
         The volume; it has to be mounted on this node.
     fstype
-        ``ext4``.
+        ``ext4`` or ``xfs``.
 
     Raises ``Refused`` when the volume is not mounted here or holds something else.
 
@@ -114,7 +116,7 @@ def resizefs(vg, lv, fstype):
     if not have["mounted_at"] or not have["fs"] or have["fs"]["type"] != fstype:
         raise Refused(f"{vg}/{lv} is not a mounted {fstype}: {have['fs']}, mounted at {have['mounted_at']}",
                       "run this on the node with the database")
-    _run(*_known(fstype), have["device"], timeout=_RESIZE_TIMEOUT)
+    _run(*_known(fstype), have["mounted_at"][0] if fstype == "xfs" else have["device"], timeout=_RESIZE_TIMEOUT)
 
 
 def _active(vg, lv):

@@ -55,6 +55,7 @@ def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
       volumes, ``hidden`` says what in the site's lvm.conf hides a group that does not exist for LVM.
     - ``mount_point``: ``foreign`` is a device mounted there that is not the volume, ``link`` where a symbolic link leads.
     - ``space``: percent in use of ``/``, ``/var`` and the volume where it is mounted.
+    - ``type``: of the volume's filesystem, where it is mounted.
     - ``errors``: how many the volume's mounted ext4 has recorded.
 
     CLI Example:
@@ -84,6 +85,7 @@ def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
             "link": storage_ready.link(point),
             "entries": [] if there else __salt__["hastorage.directory"](point)["entries"],
         },
+        "type": storage_ready.mounted_type(files.text("/proc/self/mounts"), point) if mounted else "",
         "space": storage_ready.space(["/", "/var", *([point] if mounted else [])]),
         "errors": int(files.read(Path(_FILESYSTEMS, volume.name, "errors_count")) or 0)
         if mounted and volume

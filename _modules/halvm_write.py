@@ -254,7 +254,7 @@ def mkfs(vg, lv, fstype):
     vg, lv
         The volume.
     fstype
-        ``ext4``.
+        ``ext4`` or ``xfs``.
 
     CLI Example:
 
@@ -324,7 +324,7 @@ def mount(vg, lv, mount_point, fstype, options):
     mount_point
         The directory.
     fstype, options
-        ``ext4``, and mount options separated by commas; ``""`` for the defaults.
+        ``ext4`` or ``xfs``, and mount options separated by commas; ``""`` for the defaults.
 
     CLI Example:
 

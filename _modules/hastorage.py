@@ -11,7 +11,14 @@ import salt.utils.path
 from hadb_core import files
 from hadb_core.errors import CommandFailed, HadbError, NotStarted, Refused
 from hadb_core.process import run
-from hadb_core.storage import block_devices, lvm_config, lvm_report, multipath_site, reservation
+from hadb_core.storage import (
+    block_devices,
+    lvm_config,
+    lvm_report,
+    multipath_site,
+    reservation,
+    storage_volume,
+)
 from hadb_core.storage import lvm_site as lvm_site_config
 from hadb_core.storage.arrival import outstanding
 
@@ -69,8 +76,9 @@ def directory(path):
     """
     place = Path(path)
     exists, mounted = place.exists(), place.is_mount()
+    entries = {entry.name: entry.is_dir() for entry in place.iterdir()} if exists and not mounted else {}
     return {"exists": exists, "mounted": mounted, "resolved": str(place.resolve()),
-            "entries": sorted(entry.name for entry in place.iterdir()) if exists and not mounted else []}
+            "entries": storage_volume.hidden(str(path), entries)}
 
 
 def make_directory(path):

@@ -6,6 +6,7 @@ A part of the module ``pacemaker``: Salt's loader joins files of one virtual nam
 from __future__ import annotations
 
 import time
+import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ from hadb_core import files
 from hadb_core.errors import HadbError, Refused
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
+from hadb_core.pacemaker.cib_facts import label
 from hadb_core.process import run
 
 __virtualname__ = "pacemaker"
@@ -57,10 +59,7 @@ def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
         "goes": old.labels,
         "under_way": _UNDER_WAY.exists(),
         "refused": str(Refused(strangers, remedy)) if strangers else "",
-        "remarks": [
-            f"{name} loses {constraint}, which bound it to the old database: bind it to the group db"
-            for name, constraint in old.unbound.items()
-        ],
+        "remarks": [f"{label(constraint)} stays, for hadb's resources" for constraint in old.bound],
     }
 
 
@@ -113,6 +112,16 @@ def adopt(document: Mapping[str, Any]) -> None:
     # What ran under the old names would be stopped as nobody's when maintenance ends.
     _ask_anew()
     __salt__["pacemaker.apply"](document)
+    # Of the configuration as it was: an interrupted run has deleted them.
+    for constraint in predecessor(
+        cib_merge.parse(files.text(_UNDER_WAY)), cib_wanted.wanted(document)
+    ).rebound:
+        text = ET.tostring(constraint, encoding="unicode")
+        run(
+            __salt__["cmd.run_all"],
+            ["cibadmin", "--modify", "--allow-create", "--scope=constraints", "--xml-pipe"],
+            stdin=text,
+        )
     _ask_anew()
     _wait_found(cib_wanted.wanted(document).service())
     then = __salt__["pacemaker.simulate"](maintenance=False)

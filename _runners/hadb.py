@@ -65,7 +65,7 @@ def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, An
 
 @_told
 def _deploy(test: bool = False, cluster: str | None = None) -> dict[str, Any]:
-    kwarg: dict[str, Any] = {"test": test}
+    kwarg: dict[str, Any] = {"test": test, **hadb_salt.functions(__opts__, cluster)["hadb.this_run"]()}
     if cluster:
         kwarg["pillar"] = {"hadb_cluster": cluster}
     minions = _minions(cluster)

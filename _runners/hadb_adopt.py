@@ -6,6 +6,7 @@ from typing import Any
 
 import hadb_salt
 import hadb_watch
+from hadb_core.adoption import items
 from hadb_core.errors import HadbError
 from hadb_core.orch import remote
 from hadb_core.orch.progress import summary
@@ -35,8 +36,8 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
     test
         Dry run, also with ``yes`` or ``to``.
 
-    The first call writes the pair's pillar, as ``hadb.discover`` does for blank nodes. When that is in place, the next one says what
-    would go and what it costs, and with ``yes=True`` the pair is hadb's: `hadb.orch.adopt`, then `hadb.orch`. Interrupted, it can be
+    The first call writes the pair's pillar, as ``hadb.discover`` does for blank nodes. When that is in place, the next one lists all
+    that the old pair has as ``kept``, ``changed`` or ``refused``, and with ``yes=True`` the pair is hadb's: `hadb.orch.adopt`, then `hadb.orch`. Interrupted, it can be
     called again.
 
     CLI Example:
@@ -53,13 +54,18 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
         return __salt__["hadb.discover"](first, second, "" if test else to)
     if faults := master["hadb.faults"]():
         raise HadbError("\n".join(faults))
+    foreseen = _foreseen(master, settings)
+    if foreseen.get("refused"):
+        return hadb_salt.failed(__context__, foreseen)
     if test or not yes:
-        return _foreseen(master, settings)
+        return foreseen
     say("Nobody would take over from now on, for some minutes; the database runs on ...")
     with hadb_watch.shown(__opts__, documents.minion_ids(settings).values()):
         # Both in this process, which has the turn until it ends.
         for orchestration in _ORCHESTRATIONS:
-            done = __salt__["state.orchestrate"](orchestration, pillar={"hadb_cluster": first})
+            done = __salt__["state.orchestrate"](
+                orchestration, pillar={"hadb_cluster": first}, **master["hadb.this_run"]()
+            )
             told = summary(next(iter(done["data"].values())))
             if told["result"] == "FAILED":
                 return hadb_salt.failed(__context__, told)
@@ -67,7 +73,7 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
 
 
 def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
-    """Return what would go, and what it costs."""
+    """Return what becomes of all that the pair has, and what it costs."""
     minions = documents.minion_ids(settings)
     node = settings["bootstrap_node"]
     lacking = master["hadb_master.prepare"](minions)["findings"]
@@ -77,11 +83,22 @@ def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
     if answered["failed"]:
         raise HadbError(remote.told(answered["failed"]))
     found = answered["found"][node]
-    if found["refused"]:
-        raise HadbError(found["refused"])
     if not found["goes"] and not found["under_way"]:
         return {"result": "the cluster is hadb's: `salt-run hadb.deploy` does the rest"}
+    if found["under_way"]:
+        return {"result": "an adoption was interrupted: `salt-run hadb.adopt ... yes=True` goes on with it"}
+    answered = master["hadb_master.ask"]("hadb.adoption", nodes=minions)
+    if answered["failed"]:
+        raise HadbError(remote.told(answered["failed"]))
+    fates = items.joined(answered["found"])
+    if not any(line.startswith("mount ") for lines in fates.values() for line in lines):
+        raise HadbError(
+            "the database runs on no node, or not at the pillar's mount point: start it, or correct the pillar"
+        )
+    if fates[items.REFUSED]:
+        return {**fates, "result": "nothing was changed: the pair cannot be adopted as it is"}
     return {
+        **fates,
         "goes": found["goes"],
         "remarks": found["remarks"],
         "costs": [

@@ -42,6 +42,8 @@ def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     """
     if to and Path(to).exists():
         raise Refused(f"{to} is there already", "name another file")
+    if to and not test:
+        hadb_salt.refuse_unwritable(to, f"to=/var/tmp/{Path(to).name}")
     minions = {name: name for name in (first, second)}
     if len(minions) != 2:
         raise Refused("a cluster has two nodes", f"`salt-run hadb.discover {first} OTHER`")

@@ -47,6 +47,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
         raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
     first, second = pair.passive, pair.active
     pair.refuse_unable(first)
+    pair.refuse_to_end((first, second), "fence each node by itself, {} last: docs/howto/test-fencing.md")
     if test or not yes:
         plan = f"{first} would lose its power, then {second}, from which the database would go to {first}"
         return {"result": f"{plan}: in a maintenance window, `salt-run hadb.drill yes=True`"}

@@ -105,6 +105,7 @@ def maintain(
     node = pair.known(node or pair.passive)
     other = pair.other(node)
     moves = node == pair.active
+    pair.refuse_without_vote()
     if moves:
         pair.refuse_unable(other)
     if test:
@@ -198,6 +199,9 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str,
             f"this is a major upgrade, {series}: the old server cannot open the data afterwards",
             "add major=True",
         )
+    pair.refuse_to_end(
+        due, "`salt-run hadb.maintain {}`, patch and reboot it by hand; name the other node for upgrade=True"
+    )
     if due[0] == pair.active:
         pair.refuse_unable(pair.passive)
     done: dict[str, Any] = {"upgraded": waiting}

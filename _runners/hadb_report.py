@@ -48,6 +48,7 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
     path = Path(f"{name}.tar.gz").absolute()
     if path.exists():
         raise Refused(f"{path} is there already", "name another one")
+    hadb_salt.refuse_unwritable(path, f"salt-run hadb.report /var/tmp/{Path(name).name}")
     master = hadb_salt.functions(__opts__, cluster)
     answered = master["hadb_master.ask"]("hadb.collect", [int(hours)])
     if not answered["found"]:

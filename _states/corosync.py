@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from hadb_core.corosync import corosync_authkey, corosync_plan, corosync_wanted
+from hadb_core.corosync import corosync_authkey, corosync_plan, corosync_wanted, quorum
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import remote
 from hadb_core.outcome import carry_out, converge
@@ -141,7 +141,7 @@ def loaded(name: str, nodes: dict[str, str]) -> dict[str, Any]:
 
     One reload covers all nodes, so it is done only when all have the same file. What only a
     restart could change is refused with a remedy, never done. Nodes where Corosync does not
-    run are left alone.
+    run are left alone. A quorum device's daemon is started or ended with it.
 
     .. code-block:: yaml
 
@@ -156,10 +156,67 @@ def loaded(name: str, nodes: dict[str, str]) -> dict[str, Any]:
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             node = step.args["node"]
-            _ask({node: nodes[node]}, "corosync.reload")
+            _ask({node: nodes[node]}, "corosync.reload" if step.do == "reload" else "qdevice.follow")
 
     return converge(
         name, plan=plan, apply=apply, test=__opts__["test"], done="Corosync does what its file says"
+    )
+
+
+def device_ready(
+    name: str, nodes: dict[str, str], cluster_name: str, device: dict[str, Any]
+) -> dict[str, Any]:
+    """Ensure that the quorum device runs and that both nodes have a certificate of its CA. Runs **on the master**, in an orchestration.
+
+    nodes
+        Node -> minion id.
+    cluster_name, device
+        ``hadb:cluster_name`` and ``hadb:corosync:quorum_device``.
+
+    A device that is down is a remark where the nodes have their certificates.
+
+    .. code-block:: yaml
+
+        hadb quorum device knows the nodes:
+          corosync.device_ready:
+            - nodes: {db1: db1, db2: db2}
+            - cluster_name: nova-db
+            - device: {address: 10.20.0.30, minion: witness}
+    """
+    minion = device.get("minion", "")
+    third = {minion: minion}
+
+    def plan() -> Plan:
+        found = _ask(
+            nodes, "qdevice.status", [cluster_name, device["address"], device.get("port", quorum.PORT)]
+        )
+        if all(one["connected"] for one in found.values()):
+            return Plan()
+        lacking = __salt__["hadb_master.prepare"](third)["findings"] if minion else []
+        if lacking and not all(one["ca"] for one in found.values()):
+            raise HadbError("\n".join(lacking))
+        return quorum.plan(
+            device, found, _ask(third, "qdevice.authority")[minion] if minion and not lacking else None
+        )
+
+    def apply(steps: Plan) -> None:
+        for step in steps.steps:
+            if step.do == "serve":
+                _ask(third, "state.sls", ["hadb.qnetd", __salt__["hadb.this_run"]().get("saltenv", "base")])
+                continue
+            node = {step.args["node"]: nodes[step.args["node"]]}
+            (asked,) = _ask(
+                node, "qdevice.request", [cluster_name, _ask(third, "qdevice.authority")[minion]]
+            ).values()
+            _ask(node, "qdevice.accept", [_ask(third, "qdevice.sign", [cluster_name, asked])[minion]])
+        if silent := [step.path for step in plan().steps if step.do == "serve"]:
+            raise Refused(
+                f"{silent[0]} runs, but the nodes cannot reach it at {device['address']}",
+                f"correct {quorum.WHERE}:address, or open TCP port {device.get('port', quorum.PORT)} there",
+            )
+
+    return converge(
+        name, plan=plan, apply=apply, test=__opts__["test"], done="The quorum device knows both nodes"
     )
 
 
@@ -169,7 +226,7 @@ def _copy_key(nodes: dict[str, str], source: str, target: str) -> None:
     _ask({target: nodes[target]}, "corosync.authkey_import", [sealed])
 
 
-def _ask(nodes: dict[str, str], function: str, arguments: list[str] | None = None) -> dict[str, Any]:
+def _ask(nodes: dict[str, str], function: str, arguments: list[Any] | None = None) -> dict[str, Any]:
     """Call a function on the minions of ``nodes`` and return node -> answer; a missing answer raises."""
     if "hadb_master.ask" not in __salt__:
         raise Refused(

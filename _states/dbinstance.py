@@ -92,7 +92,7 @@ def content_present(
     databases
         Name to ``{charset, collation}``.
     accounts
-        Name to ``{hosts, grants}``. The password is read from ``hadb:database:accounts:NAME:password``.
+        Name to ``{hosts, grants, tls, plugin}``. The password is read from ``hadb:database:accounts:NAME:password``.
     socket, pid_file, config
         The server's.
 

@@ -4,7 +4,7 @@ database running: nothing here starts, stops or restarts it.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 from typing import Any
 
 from hadb_core.database import db_apparmor, db_config, db_node
@@ -44,7 +44,7 @@ def identity_present(name: str, group: str, uid: int, gid: int, home: str) -> di
     wanted = db_node.Identity(name, group, uid, gid, home)
 
     def plan() -> Plan:
-        there = __salt__["dbnode.identities"]()
+        there = __salt__["dbnode.identities"](asdict(wanted))
         return db_node.plan_identity(there["users"], there["groups"], wanted)
 
     return _converge(name, plan, f"User {name} has uid {uid} and gid {gid}")
@@ -74,7 +74,7 @@ def units_masked(name: str, units: list[str] | None = None) -> dict[str, Any]:
 
 
 def apparmor_permits(
-    name: str, flavour: str, datadir: str, files: list[str], config: str, backups: str = ""
+    name: str, flavour: str, datadir: str, files: list[str], config: str, backups: str = "", tls: bool = False
 ) -> dict[str, Any]:
     """Ensure that AppArmor lets the server use its data directory.
 
@@ -90,6 +90,8 @@ def apparmor_permits(
         The option file.
     backups
         The directory for backups, if there is one: MySQL writes them itself.
+    tls
+        The server has the certificate of ``hadb:database:tls``.
 
     .. code-block:: yaml
 
@@ -100,7 +102,7 @@ def apparmor_permits(
             - files: [/run/mysqld/mysqld.sock]
             - config: /etc/hadb/my.cnf
     """
-    rules = db_apparmor.rules(datadir, files, config, backups)
+    rules = db_apparmor.rules(datadir, files, config, backups, tls)
 
     def plan() -> Plan:
         facts = __salt__["dbnode.apparmor_facts"](flavour)

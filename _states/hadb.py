@@ -7,6 +7,7 @@ orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 import time
 
 from hadb_core import VERSION
+from hadb_core.adoption import items
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
 from hadb_core.orch import due, preflight, progress, proofs, remote, turn
@@ -139,7 +140,7 @@ def work_found(name, nodes, sls, queue=1):
     try:
         document = __salt__["hadb.document"]()
         questions = [list(due.TOPICS), list(due.QUESTIONS), list(sls)]
-        how = {"queue": queue, "code": __salt__["hadb_master.code"]()}
+        how = {"queue": queue, "code": __salt__["hadb_master.code"](), **__salt__["hadb.this_run"]()}
         answered = __salt__["hadb_master.ask"]("hadb.look", questions, how, nodes=nodes)
     except HadbError as error:
         return _ret(name, False, str(error))
@@ -182,6 +183,32 @@ def preflight_passed(name, topics):
     if found:
         return _ret(name, False, f"{report(found)}\n{_UNTOUCHED}")
     return _ret(name, True, f"Preflight passed ({', '.join(topics)})")
+
+
+def adoptable(name, nodes):
+    """
+    Nothing of a pair that was built by hand would be lost by its adoption; see ``hadb.adoption``.
+
+    nodes
+        ``{node: minion id}``.
+
+    .. code-block:: yaml
+
+        hadb nothing would be lost:
+          hadb.adoptable:
+            - nodes: {db1: db1, db2: db2}
+    """
+    ask = __salt__["hadb_master.ask"]
+    try:
+        answered = ask("pacemaker.adoption", [__salt__["hadb.document"]()], nodes=nodes)
+        found = answered["found"].values()
+        if any(one["under_way"] for one in found) or not any(one["goes"] for one in found):
+            return _ret(name, not answered["failed"], remote.told(answered["failed"]) or "The adoption has begun")
+        answered = ask("hadb.adoption", nodes=nodes)
+    except HadbError as error:
+        return _ret(name, False, str(error))
+    refusals = [remote.told(answered["failed"])] if answered["failed"] else items.joined(answered["found"])[items.REFUSED]
+    return _ret(name, not refusals, "\n".join([*refusals, _UNTOUCHED]) if refusals else "Nothing would be lost")
 
 
 def proven(name, proof, within=0):

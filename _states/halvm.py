@@ -154,7 +154,7 @@ def formatted(name, vg, fstype):
     vg
         The volume group.
     fstype
-        ``ext4``.
+        ``ext4`` or ``xfs``.
 
     .. code-block:: yaml
 
@@ -202,7 +202,7 @@ def grown(name, vg, luns, size, fstype, mount_point):
     size
         ``100%FREE``, a share of the group such as ``80%VG``, ``800G``, ``16T``; a unit is a power of 1024.
     fstype
-        ``ext4``.
+        ``ext4`` or ``xfs``.
     mount_point
         Where it is mounted.
 
@@ -236,7 +236,7 @@ def mounted(name, vg, lv, fstype, options="", managed_by_cluster=None):
     vg, lv
         The volume.
     fstype, options
-        ``ext4``, and mount options separated by commas.
+        ``ext4`` or ``xfs``, and mount options separated by commas.
     managed_by_cluster
         Whether Pacemaker owns the volume; looked up in this node's CIB by default.
 

@@ -52,8 +52,10 @@ def multipath_configured(name, luns, settings, cluster_name=""):
 
     def plan():
         key = _key(cluster_name, shared) if cluster_name else ""
-        if left_out := multipath_config.left_out(__salt__["halvm.nodes"](), wwids):
-            multipath_config.check_left_out(left_out, __salt__["halvm.luns"](left_out))
+        nodes = __salt__["halvm.nodes"]()
+        if others := multipath_config.others(nodes, wwids):
+            found = __salt__["halvm.luns"](list(others))
+            multipath_config.check_left_out(multipath_config.left_out(nodes, wwids, found), found)
         content = multipath_config.render(wwids, settings, key)
         # Also when nothing changes: files of the site that overrule this one can come at any time.
         __salt__["hastorage.check_multipath_conf"](_MULTIPATH_CONF, content)

@@ -25,9 +25,14 @@ def pillar(opts: Mapping[str, Any], name: str) -> tuple[str, dict[str, Any]]:
     """
     minion = _minion(opts, name)
     grains = salt.utils.minions.get_minion_data(minion, opts)[1]
+    return minion, compiled(opts, minion, grains or {"id": minion})
+
+
+def compiled(opts: Mapping[str, Any], minion: str, grains: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the pillar that the files give a minion or the master itself, in the master's ``pillarenv``."""
     # The master's own pillar would turn up in the result.
     own = {**opts, "file_client": "local", "pillar": {}}
-    return minion, salt.pillar.get_pillar(own, grains or {"id": minion}, minion, "base").compile_pillar()
+    return dict(salt.pillar.get_pillar(own, grains, minion, opts.get("saltenv") or "base").compile_pillar())
 
 
 def known(opts: Mapping[str, Any]) -> Names:

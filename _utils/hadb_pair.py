@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import socket
 import sys
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 import hadb_salt
 import hadb_watch
-from hadb_core import resources
+from hadb_core import notices, resources
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import MINION, is_error
 from hadb_core.orch import remote, turn
@@ -102,6 +103,20 @@ class Pair:
     def other(self, node: str) -> str:
         """Return the other node."""
         return documents.peer_of(self.settings, node)
+
+    def refuse_to_end(self, nodes: Collection[str], by_hand: str) -> None:
+        """Raise Refused where a command must not reboot these nodes; ``by_hand`` is the way for the master's own, ``{}`` its name."""
+        if (own := socket.gethostname()) in nodes:
+            raise Refused(
+                f"the Salt master runs on {own}, and this command would end with it", by_hand.format(own)
+            )
+        self.refuse_without_vote()
+
+    def refuse_without_vote(self) -> None:
+        """Raise Refused where one node alone would have no quorum."""
+        for one in self._seen["takeover"].get("findings", ()):
+            if one["code"] == notices.NO_VOTE:
+                raise Refused(one["found"], one["remedy"])
 
     def refuse_unable(self, node: str) -> None:
         """Raise Refused with the reasons why a node could not run the database."""

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import os
+import pwd
 import re
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from pathlib import Path
 from typing import Any
 
 import salt.loader
 import salt.minion
-import salt.pillar
 
-from hadb_core import arguments
+import hadb_clusters
+from hadb_core import arguments, files
 from hadb_core.errors import HadbError, Refused
 
 Verb = Callable[..., dict[str, Any]]
@@ -70,6 +73,17 @@ def closing(salts: Any) -> Iterator[Any]:
         getattr(salts, "destroy", lambda: None)()
 
 
+def refuse_unwritable(path: str | Path, instead: str) -> None:
+    """Raise Refused where the user that the master runs as cannot make a file; ``instead`` is the argument that would do."""
+    folder = files.nearest(Path(path).absolute().parent)
+    if not os.access(folder, os.W_OK):
+        user = pwd.getpwuid(os.getuid()).pw_name
+        raise Refused(
+            f"the Salt master runs as user {user}, who cannot write to {folder}",
+            f"name a place that it can write to, such as `{instead}`",
+        )
+
+
 def functions(opts: Mapping[str, Any], cluster: str | None = None) -> Any:
     """Return the execution functions as orchestrations have them: the master as a minion, with its own pillar.
 
@@ -82,7 +96,8 @@ def functions(opts: Mapping[str, Any], cluster: str | None = None) -> Any:
         own = minion.opts
     # MasterMinion drops a pillar that it is given; orchestrations compile theirs in the same way.
     own["grains"] = salt.loader.grains(own)
-    own["pillar"] = salt.pillar.get_pillar(own, own["grains"], opts["id"], "base").compile_pillar()
+    own["pillar"] = hadb_clusters.compiled(own, opts["id"], own["grains"])
+    own["hadb_runner"] = True
     if cluster:
         own["pillar"]["hadb_cluster"] = str(cluster)
     return salt.loader.minion_mods(own)

@@ -3,23 +3,22 @@
 # database's account, LVM, multipath, AppArmor.
 {% from "hadb/map.jinja" import hadb with context %}
 {% set mount_point = hadb.storage.filesystem.mount_point %}
+{# In a dry run Salt puts words of its own in the place of the comment; the name stays. #}
+{% macro refused(why) %}
+  test.fail_without_changes:
+    - name: {{ why | json }}
+    - comment: {{ why | json }}
+{% endmacro %}
 {% if salt["corosync.running"]() or salt["pacemaker.status"]().running %}
 hadb stays on a node whose cluster runs:
-  test.configurable_test_state:
-    - result: False
-    - changes: False
-    - comment: first stop the database (`crm resource stop db`), then on both nodes the cluster (`systemctl stop pacemaker corosync`)
+{{ refused("first stop the database (`crm resource stop db`), then on both nodes the cluster (`systemctl stop pacemaker corosync`)") }}
 {# Who stops Pacemaker in maintenance mode leaves the database running. #}
 {% elif salt["halvm.occupant"](mount_point) %}
 hadb stays on a node that uses the volume:
-  test.configurable_test_state:
-    - result: False
-    - changes: False
-    - comment: >-
-        {{ mount_point }} is mounted although the cluster is stopped, so the database may run: start Pacemaker, end the maintenance
-        (`crm maintenance off`), then stop first the database (`crm resource stop db`) and after it the cluster
+{{ refused(mount_point ~ " is mounted although the cluster is stopped, so the database may run: start Pacemaker, end the maintenance "
+    ~ "(`crm maintenance off`), then stop first the database (`crm resource stop db`) and after it the cluster") }}
 {% else %}
-{% for unit in ("pacemaker", "corosync") %}
+{% for unit in ("pacemaker", "corosync") + (("corosync-qdevice",) if hadb.corosync.quorum_device is defined else ()) %}
 hadb {{ unit }} does not start at boot any more:
   service.disabled:
     - name: {{ unit }}
@@ -37,7 +36,7 @@ hadb leaves {{ unit }} to its package:
 {% endfor %}
 {% for path in (
     "/usr/sbin/policy-rc.d", "/etc/needrestart/conf.d/hadb.conf", "/usr/sbin/hadb-status", "/usr/sbin/fence_hadb", "/usr/sbin/fence_hadb_reservation", "/usr/lib/hadb", "/usr/lib/ocf/resource.d/hadb",
-    "/etc/hadb", "/etc/corosync/corosync.conf", "/etc/corosync/authkey", "/var/lib/corosync/ringid_1", "/var/lib/corosync/ringid_2", "/run/corosync-ringid",
+    "/etc/hadb", "/etc/corosync/corosync.conf", "/etc/corosync/authkey", "/var/lib/corosync/ringid_1", "/var/lib/corosync/ringid_2", "/run/corosync-ringid", "/etc/corosync/qdevice/net/nssdb",
     "/etc/network/interfaces.d/hadb-heartbeat",
     "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",

@@ -17,6 +17,7 @@ OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
 WELL = "ok"
 DOWN = ("storage-stalled", "network-lost", "server-silent", "commits-stalled")
 """The codes which on the active node mean that clients are not served."""
+NO_VOTE = "quorum-device"
 TOLD = 7
 """Seconds that such a fault has lasted when it is reported."""
 _NOTICE = re.compile(r"(?:\[([a-z-]+)\] )?(.*?)(?:; (.*))?", re.DOTALL)

@@ -38,7 +38,11 @@ def started_by(cib: str, units: Collection[str]) -> str:
     mode = root.find("configuration/crm_config//nvpair[@name='maintenance-mode']")
     if mode is not None and mode.get("value", "").lower() in _ON:
         return ""
-    named = (f"{one.get('type')}.service" for one in root.iter("primitive") if one.get("class") == "systemd")
+    named = (
+        f"{one.get('type', '').removesuffix('.service')}.service"
+        for one in root.iter("primitive")
+        if one.get("class") == "systemd"
+    )
     return next((name for name in named if name in units), "")
 
 

@@ -4,6 +4,7 @@
 {% set accounts = dict() %}
 {% for name, account in hadb.database.accounts | dictsort %}
 {% do accounts.update({name: {"hosts": account.get("hosts"), "grants": account.get("grants")}}) %}
+{% for key in ("tls", "plugin") if key in account %}{% do accounts[name].update({key: account[key]}) %}{% endfor %}
 {% endfor %}
 include:
   - hadb.cluster.instance

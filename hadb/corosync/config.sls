@@ -10,6 +10,9 @@
 {% for key, value in hadb.corosync.items() if key != "authkey" %}
 {% do settings.update({key: value}) %}
 {% endfor %}
+{% if "quorum_device" in settings %}
+{% do settings.update({"quorum_device": dict(settings.quorum_device, mount_point=hadb.storage.filesystem.mount_point)}) %}
+{% endif %}
 
 include:
   - hadb.package

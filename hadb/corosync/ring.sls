@@ -7,7 +7,7 @@ include:
 {% for name in names if hadb.nodes[name].get("minion_id", name) == grains["id"] %}
 hadb Corosync survives a full disk:
   file.symlink:
-    - name: /var/lib/corosync/ringid_{{ names.index(name) + 1 }}
+    - name: /var/lib/corosync/ringid_{{ hadb.corosync.get("settings", {}).get("nodelist.node[" ~ name ~ "].nodeid", names.index(name) + 1) }}
     - target: /run/corosync-ringid
     - force: True
     - makedirs: True

@@ -10,6 +10,9 @@ hadb database may use its files:
     - datadir: {{ hadb.database.datadir | json }}
     - files: {{ [hadb.database.socket, hadb.database.pid_file, hadb.database.error_log] | json }}
     - config: {{ hadb.database.config_file | json }}
+{% if hadb.database.tls is defined %}
+    - tls: True
+{% endif %}
 {% if hadb.backup.directory is defined %}
     - backups: {{ hadb.backup.directory | json }}
 {% endif %}

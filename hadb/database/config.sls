@@ -4,6 +4,9 @@
 {% set database = hadb.database %}
 include:
   - hadb.package
+{% if database.tls is defined %}
+  - hadb.database.tls
+{% endif %}
 
 hadb database is configured:
   dbnode.configured:
@@ -20,3 +23,6 @@ hadb database is configured:
     - binary: {{ database.binary | json }}
     - require:
       - sls: hadb.package
+{% if database.tls is defined %}
+      - dbtls: hadb database has its certificate
+{% endif %}

@@ -15,6 +15,7 @@
 {{ check("no other run is under way", "hadb.turn_taken") }}
 {{ check("modules are on both nodes", "hadb.modules_synced", nodes=nodes) }}
 {{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns"]) }}
+{{ check("nothing would be lost", "hadb.adoptable", nodes=nodes) }}
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}
 {{ check("preflight of fencing has passed", "hadb.preflight_passed", topics=["bmc", "cipher_zero"]) }}
 {{ step("cluster lets everything run on", one, "hadb.cluster.adoption_begun") }}

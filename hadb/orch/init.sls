@@ -29,6 +29,9 @@
 {{ check("volume is seen by both and open on none but its owner", "hadb.proven", proof="volume") }}
 {{ step("Corosync and Pacemaker run", both, "hadb.cluster.start") }}
 {{ check("membership holds over every link", "hadb.proven", proof="membership", within=60) }}
+{% if hadb.corosync.quorum_device is defined %}
+{{ check("quorum device knows the nodes", "corosync.device_ready", always=True, nodes=nodes, cluster_name=hadb.cluster_name, device=hadb.corosync.quorum_device) }}
+{% endif %}
 {{ check("Corosync does what its file says", "corosync.loaded", always=True, nodes=nodes) }}
 {{ check("both nodes are online", "hadb.proven", proof="cluster", within=180) }}
 {% if hadb.fencing.reservations %}

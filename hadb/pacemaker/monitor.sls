@@ -10,6 +10,7 @@
 {% for key in ("flavour", "port", "datadir", "socket", "pid_file", "error_log", "config_file") %}
 {% do database.update({key: hadb.database[key]}) %}
 {% endfor %}
+{% if hadb.database.tls is defined %}{% do database.update({"tls": true}) %}{% endif %}
 {% set settings = {
     "nodes": hadb.nodes | sort,
     "luns": hadb.storage.luns | rejectattr("retire", "true") | map(attribute="wwid") | list,

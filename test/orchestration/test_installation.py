@@ -132,3 +132,12 @@ def test_gitfs_brings_the_modules_to_master_and_minion(machine: Installed) -> No
         brought = brought.get(MINIONS["db1"], brought)
         assert {"modules.halvm", "modules.pacemaker"} <= set(brought["modules"]), line
         assert "utils.hadb_core.storage.lvm_report" in brought["utils"], line
+
+
+def test_formula_and_pillar_may_be_in_another_environment(machine: Installed) -> None:
+    roots = {"base": [machine.here("/srv/salt")], "prod": [str(machine.repository)]}
+    machine.start({"file_roots": roots, "pillar_roots": {"prod": [machine.here("/srv/pillar")]}})
+    top = machine.scratch / "srv/pillar/top.sls"
+    top.write_text(top.read_text().replace("base:", "prod:"))
+    machine.type("salt-run saltutil.sync_all saltenv=base,prod")
+    assert machine.type("salt-run hadb.deploy test=True")["result"] == "predicted"

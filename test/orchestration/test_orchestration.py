@@ -149,12 +149,24 @@ def test_a_changed_pillar_reaches_the_minions_before_it_is_compared(site):
         site.pillar(load("test/lab/pillar.sls"))
 
 
+def test_a_pillar_that_is_given_for_one_run_counts_on_the_nodes_in_that_run(site):
+    code, done = site.orchestrate("pillar={hadb: {pacemaker: {allow_restart: true}}}")
+    assert code == 0, failed_comment(done)
+    assert (site.pretend / "pillar of db1").read_text() == "{'allow_restart': True}"
+    secret = site.orchestrate("pillar={hadb: {database: {accounts: {nova: {password: only-for-once}}}}}")[1]
+    assert "has a secret" in failed_comment(secret)
+
+
 def test_a_newer_formula_is_synced_to_the_minions_and_named_where_the_master_is_older(site):
     module = site.scratch / "roots/_modules/hadb_write.py"
     before = module.read_text()
     module.write_text(before + "# newer\n")
     try:
-        for told in (site.run("hadb.check").data["master"], failed_comment(site.orchestrate()[1])):
+        for told in (
+            site.run("hadb.check").data["master"],
+            failed_comment(site.orchestrate()[1]),
+            site.orchestrate("test=True")[1]["hadb master is ready"]["name"],
+        ):
             assert "hadb_write.py" in told and "`salt-run saltutil.sync_all`" in told
         assert site.run("saltutil.sync_all").returncode == 0
         code, done = site.orchestrate("test=True")

@@ -5,10 +5,12 @@ from __future__ import annotations
 import ast
 import inspect
 import re
+import shlex
 from pathlib import Path
 
 import pytest
 import salt
+import salt.utils.args
 
 from documents import load
 
@@ -117,6 +119,21 @@ def test_function_is_documented_like_a_manual_page(loaded, kind, name):
         assert example, "no CLI Example"
         assert name in example.group(1), "the example is not of this function"
         assert re.match(r"salt-run " if kind == "runners" else r"salt(-call|-run salt\.cmd)? ", example.group(1).strip())
+
+
+@pytest.mark.parametrize(("kind", "name"), [one for one in EVERY if one[0] != "states"])
+def test_salt_reads_each_example_as_arguments_that_the_function_takes(loaded, kind, name):
+    function = inspect.unwrap(loaded[kind][name].func if hasattr(loaded[kind][name], "func") else loaded[kind][name])
+    signature = inspect.signature(function)
+    examples = inspect.cleandoc(function.__doc__).partition("CLI Example:")[2].replace("\\\n", " ")
+    for words in (shlex.split(line, comments=True) for line in examples.splitlines() if name in line.split()):
+        given = [word for word in words[words.index(name) + 1 :] if word != "with_pillar=True"]
+        args, kwargs = salt.utils.args.parse_input(given, condition=False)
+        for key, value in signature.bind(*args, **kwargs).arguments.items():
+            # YAML makes booleans of on and off, and numbers of versions.
+            wanted = signature.parameters[key]
+            is_text = str(wanted.annotation) in ("str", "<class 'str'>") or isinstance(wanted.default, str)
+            assert not is_text or isinstance(value, str), f"{key} arrives as {value!r}"
 
 
 @pytest.mark.parametrize("module", sorted({name.split(".")[0] for kind, name in EVERY if kind == "modules"}))

@@ -8,6 +8,7 @@ import pytest
 from inline_snapshot import snapshot
 
 from documents import document, load
+from hadb_core import VERSION
 from hadb_core.pacemaker.cib_wanted import wanted
 from hadb_core.pillar.document import redacted
 
@@ -160,8 +161,9 @@ def test_hadb_stays_where_the_volume_is_mounted_without_a_cluster(minion):
     pillar = load("test/lab/pillar.sls")
     pillar["hadb"]["storage"]["filesystem"] = {"mount_point": "/proc"}
     (refusal,) = minion(pillar).cmd("state.show_low_sls", "hadb.removed")
-    assert refusal["result"] is False
     assert "/proc is mounted" in refusal["comment"]
+    (predicted,) = minion(pillar).cmd("state.apply", "hadb.removed", test=True).values()
+    assert predicted["result"] is False and "/proc is mounted" in predicted["name"]
 
 
 def test_what_reserves_comes_and_goes_with_its_switch(minion):
@@ -217,3 +219,7 @@ def test_bad_pillar_stops_before_anything_else(minion):
     state = next(iter(ret.values()))
     assert state["result"] is False
     assert "hadb:nodez: unknown key" in state["comment"]
+
+
+def test_the_sls_files_are_of_the_release_of_the_modules():
+    assert f'release = "{VERSION}"' in (ROOT / "hadb/release.jinja").read_text()

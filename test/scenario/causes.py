@@ -68,7 +68,7 @@ CAUSES: Mapping[str, str] = {
                     "root filesystem of .* was full"),
     **dict.fromkeys(("second server started on the passive", "active without processor time", "volume taken by hand on the passive",
                      "active frozen for a moment", "forged packets at corosync", "clock of the active jumps", "array slow",
-                     "array hangs for a moment", "formula applied from two terminals", "pillar changed", "formula interrupted",
+                     "array hangs for a moment", "formula applied from two terminals", "pillar changed", "another lun mounted from its map", "formula interrupted",
                      "virtual address leaves the pillar", "passwords changed by the pillar",
                      "pacemakerd of the active stopped", "long packets of a heartbeat cable lost"), _NOTHING),
     **dict.fromkeys(("clients of the active lost", "carrier of the active lost", "link of the active flaps",

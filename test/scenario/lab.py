@@ -73,6 +73,7 @@ class Lab:
         self.pillar: dict[str, Any] = yaml.safe_load(file.read_text(encoding="utf-8"))["hadb"]
         defaults = yaml.safe_load(DEFAULTS.read_text(encoding="utf-8"))
         self.storage: dict[str, Any] = {**defaults["storage"], **self.pillar.get("storage", {})}
+        self.storage["filesystem"] = {**defaults["storage"]["filesystem"], **self.storage["filesystem"]}
         self.database: dict[str, Any] = {**defaults["database"], **self.pillar["database"]}
         self.datadir: str = self.database["datadir"]
         self.corosync: dict[str, Any] = {**defaults["corosync"], **self.pillar.get("corosync", {})}

@@ -15,9 +15,11 @@ from typing import Any
 from pages import filled
 
 from hadblab import bmc, topology_file
+from scenario.faults import faults_quorum, faults_secured
 from scenario.formula import pillars
 from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR
 from scenario.results import BUILD
+from scenario.scenario import Scenario
 
 TOPOLOGY = CHECKOUT / "test/lab/topology.toml"
 README = CHECKOUT / "README.md"
@@ -44,6 +46,10 @@ class Site:
         How many tables a database of its server has before anything breaks.
     build
         Seconds that its first run may take.
+    more
+        What it goes through after the power cut and the frozen node.
+    environment
+        Salt's, in which the master has formula and pillar.
     """
 
     name: str
@@ -54,6 +60,8 @@ class Site:
     salt: str = "3008.3"
     tables: int = 0
     build: float = ORCHESTRATION_SECONDS
+    more: tuple[Scenario, ...] = ()
+    environment: str = "base"
 
 
 @dataclass(frozen=True)
@@ -76,6 +84,18 @@ class Played:
 
 def _speak_redfish(doc: dict[str, Any]) -> None:
     doc["bmc"]["speaks"] = "redfish"
+
+
+def _add_witness(doc: dict[str, Any]) -> None:
+    _speak_redfish(doc)
+    cards = (("mgmt", faults_quorum.ADDRESS), ("san1", "10.30.1.30"), ("san2", "10.30.2.30"))
+    interfaces = [{"network": network, "address": address} for network, address in cards]
+    doc["nodes"][faults_quorum.WITNESS] = {
+        "role": "node",
+        "memory_mib": 512,
+        "interfaces": interfaces,
+        "bmc": {"address": "10.20.0.130"},
+    }
 
 
 def _address_one_cable(doc: dict[str, Any]) -> None:
@@ -146,10 +166,6 @@ SITES = (
         "hadb:fencing": {"agent": "fence_redfish", "delay": 10},
         **_of_nodes("bmc:system", lambda _, node: f"/redfish/v1/Systems/{bmc.machine(node)}"),
     }),
-    Site("redfish-hadb", "BMCs that speak Redfish, asked by `fence_hadb`", _speak_redfish, {
-        "hadb:fencing": {"protocol": "redfish"},
-        **_of_nodes("bmc:system", lambda _, node: f"/redfish/v1/Systems/{bmc.machine(node)}"),
-    }),
     Site("agents", "fence agents of the site's own choice, and no BMC that hadb knows", _speak_redfish, {
         **_of_nodes("bmc", lambda _, __: pillars.GONE),
         **_of_nodes("fencing", lambda number, node: {"chassis": {
@@ -176,6 +192,16 @@ SITES = (
         "hadb:heartbeat": {"interfaces": ["vec1", "vec2"], "mode": "bond", "bond": {"mode": "active-backup"}},
         **_of_nodes("links", lambda number, _: [f"172.16.1.{number}"]),
     }),
+    Site("secured", "TLS, ed25519, XFS with the data right in `/var/lib/mysql`, the Salt environment `prod`", pillar={
+        faults_secured.KEY: faults_secured.TLS,
+        "hadb:database:accounts:glance:tls": True, "hadb:database:accounts:glance:plugin": "ed25519",
+        "hadb:database:datadir": "/var/lib/mysql", "hadb:storage:filesystem": {"type": "xfs", "mount_point": "/var/lib/mysql"},
+    }, more=faults_secured.SCENARIOS, environment="prod"),
+    Site("witness", "a quorum device, and `fence_hadb` over Redfish", _add_witness, {
+        faults_quorum.KEY: {"address": faults_quorum.ADDRESS, "minion": faults_quorum.WITNESS},
+        "hadb:fencing": {"protocol": "redfish"},
+        **_of_nodes("bmc:system", lambda _, node: f"/redfish/v1/Systems/{bmc.machine(node)}"),
+    }, more=faults_quorum.SCENARIOS),
     Site("debian12", "Debian 12 with Salt 3006.24", distro="debian12", salt="3006.24"),
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {
         "hadb:database:flavour": "mysql", "hadb:backup:directory": "/backup",

@@ -251,6 +251,10 @@ def filesystem(lab: Lab, node: str) -> tuple[int, bool]:
     """Return how many errors a node's mounted filesystem counts, and whether it is mounted writable."""
     mounts = [line.split() for line in lab.ask(node, "cat /proc/mounts").stdout.splitlines()]
     options = next((fields[3].split(",") for fields in mounts if fields[1] == lab.mount), [])
+    if lab.storage["filesystem"]["type"] == "xfs":
+        # XFS counts nothing: it shuts down, and says so.
+        said = lab.ask(node, f"stat {lab.mount} >/dev/null && dmesg").stdout
+        return len(re.findall(r"XFS .*(?:[Cc]orruption|shut down)", said)), "rw" in options
     # ext4 counts errors in its superblock and shows them here; the lab's other filesystem is the root.
     counts = lab.ask(node, f"cat /sys/fs/ext4/$(basename $(readlink -f /dev/mapper/{lab.volume}))/errors_count").stdout
     return int(counts), "rw" in options

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -9,9 +10,9 @@ import pytest
 import yaml
 
 from hadblab import ssh
-from hadblab.seed_salt import PILLAR as PILLAR_ON_MASTER
+from hadblab.seed_salt import WRITE_PILLAR
 from scenario import results, sites
-from scenario.by_hand.build import KINDS, build
+from scenario.by_hand.build import KINDS, PASSWORD, build
 from scenario.client.writer import Writer
 from scenario.faults.faults import power_off_active
 from scenario.formula import pillars
@@ -23,6 +24,8 @@ from scenario.session import down
 from scenario.verdict import invariants
 
 _SITE = next(site for site in sites.SITES if site.name == "lan")
+# What another node, or another start, changes.
+_OF_A_RUN = re.compile(r"hostname|server_uid|gtid_\w+|(general|slow_query)_log_file|log_slow_query_file")
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -40,7 +43,9 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
         writer = Writer(lab, f"adopt {kind}", folder)
         writer.start()
         servers = _servers(lab)
-        foreseen = document(lab.verb("salt-run", "--out=json", "hadb.adopt", *lab.nodes))
+        foreseen, before = lab.runner("adopt", *lab.nodes), _as_it_runs(lab)
+        (folder / "preview.yaml").write_text(yaml.safe_dump(foreseen, width=1000))
+        assert foreseen.get("refused") == [], foreseen
         assert any(one.startswith("group ") for one in foreseen["goes"]), foreseen
         assert _servers(lab) == servers and lab.epoch()
 
@@ -72,6 +77,30 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
         )
         record(result)
         assert not result.findings, "\n" + "\n".join(result.findings)
+        told_of = {line.split()[1].rstrip(":") for line in foreseen["changed"] if line.startswith("server ")}
+        after = _as_it_runs(lab)
+        differing = {
+            name: (before.get(name), after.get(name))
+            for name in before | after
+            if before.get(name) != after.get(name)
+        }
+        assert {
+            name: both
+            for name, both in differing.items()
+            if name not in told_of and not _OF_A_RUN.fullmatch(name)
+        } == {}
+        if kind == "plain":
+            for user in ("keystone", "neutron"):
+                lab.ask(
+                    "salt",
+                    f"MYSQL_PWD={PASSWORD} mariadb --host={lab.vip['address']} --user={user} --execute='SELECT 1'",
+                )
+            cluster = lab.status(lab.nodes[0])
+            assert cluster.home("api") == cluster.home("api_vip") is not None
+            assert (
+                'first="db"'
+                in lab.ask(lab.nodes[0], "cibadmin --query --xpath \"//*[@id='api-after-database']\"").stdout
+            )
     finally:
         down(lab)
 
@@ -83,23 +112,21 @@ def _described_by_itself(lab: Lab, folder: Path) -> Lab:
     site = yaml.safe_load(text)
     for name, node in site["hadb"]["nodes"].items():
         node["bmc"]["password"] = lab.pillar["nodes"][name]["bmc"]["password"]
-    site["hadb"]["database"]["accounts"]["nova"]["password"] = lab.pillar["database"]["accounts"]["nova"][
-        "password"
-    ]
+    for name, account in site["hadb"]["database"]["accounts"].items():
+        account["password"] = lab.pillar["database"]["accounts"].get(name, {"password": PASSWORD})["password"]
     file = folder / "written.sls"
     file.write_text(yaml.safe_dump(site, sort_keys=False))
-    ssh.send(
-        lab.run,
-        "salt",
-        file.read_bytes(),
-        "install",
-        "-m",
-        "0600",
-        "/dev/stdin",
-        f"{PILLAR_ON_MASTER}/hadb.sls",
-    )
+    ssh.send(lab.run, "salt", file.read_bytes(), *WRITE_PILLAR)
     pillars.refresh(lab)
     return Lab(file)
+
+
+def _as_it_runs(lab: Lab) -> dict[str, str]:
+    """Return the running server's variables, and each account as the server keeps it."""
+    home = next(node for node, server in _servers(lab).items() if server)
+    sql = "SHOW GLOBAL VARIABLES; SELECT CONCAT(User, '@', Host), Priv FROM mysql.global_priv; SELECT CONCAT(User, '@', Host, ' ', Db), db.* FROM mysql.db"
+    rows = lab.ask(home, f'mariadb --skip-column-names --execute="{sql}"').stdout.splitlines()
+    return dict(row.partition("\t")[::2] for row in rows)
 
 
 def _servers(lab: Lab) -> dict[str, str]:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Callable
 
 import pytest
 
+from hadblab import ssh
 from hadblab.redfish_bmc import VIEWER
+from hadblab.seed_salt import FORMULA, PILLAR
 from scenario import sites
 from scenario.faults import faults
 from scenario.formula import pillars
@@ -35,15 +38,17 @@ _COULD_TAKE_OVER = (
 def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], code: str) -> None:
     folder, lab = sites.RESULTS / site.name, _blank(site)
     try:
-        build(lab, site.build)
+        if site.environment == "base":
+            build(lab, site.build)
+        else:
+            _build_in(lab, site.environment)
         if site.tables:
             _fill(lab, site.tables)
         results = []
-        for fault in _FAULTS:
+        for fault in (*_FAULTS, *site.more):
             _wait_for_standby(lab)
             results.append(play(lab, fault, folder))
-        for result in results:
-            say(f"{site.name}: {result.line}")
+            say(f"{site.name}: {results[-1].line}")
         if "hadb:backup:directory" in site.pillar:
             _give_back(lab)
         _wait_for_standby(lab)
@@ -55,7 +60,8 @@ def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], co
         told = answers[AFTER_ALL_FAULTS]
         findings = [finding for result in results for finding in result.findings]
         again = (told["result"], told["changed"]) == ("ok", [])
-        sites.write(Played(site.name, {one.name: one.outage for one in results}, findings, again, code, took))
+        outages = {one.name: one.outage for one in results[: len(_FAULTS)]}
+        sites.write(Played(site.name, outages, findings, again, code, took))
         assert not findings, "\n" + "\n".join(findings)
         assert again, told
     finally:
@@ -80,6 +86,22 @@ def _blank(site: Site) -> Lab:
     words = [f"--{key}={value}" for key, value in given.items()]
     lab.verb("up", *words, "--no-state-events", timeout=UP_SECONDS)
     return lab
+
+
+def _build_in(lab: Lab, environment: str) -> None:
+    """Leave the environment ``base`` empty, and build as docs/howto/install.md says."""
+    lab.verb("salt-run", "test.arg")
+    roots = {
+        "file_roots": {"base": ["/srv/salt"], environment: [FORMULA]},
+        "pillar_roots": {environment: [PILLAR]},
+    }
+    ssh.send(lab.run, "salt", json.dumps(roots).encode(), "tee", "/etc/salt/master.d/site.conf")
+    move = f'sed -i \'s/"base"/"{environment}"/\' {PILLAR}/top.sls; rm -r /var/cache/salt/master/extmods; systemctl restart salt-master'
+    lab.ask("salt", move, timeout=UP_SECONDS)
+    pillars.refresh(lab)
+    lab.verb("salt-run", "saltutil.sync_all", f"saltenv=base,{environment}")
+    done = lab.runner("deploy")
+    assert done["result"] == "ok", done
 
 
 def _wait_for_standby(lab: Lab) -> None:

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from hadblab.errors import LabError
 from scenario.at_once import of_each
 from scenario.faults.faults_serving import update_concurrently
 from scenario.formula import released
@@ -56,6 +55,9 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     """The formula of today is applied to a cluster that the release before built, and then that release once more."""
     lab = stage.lab
     running, configured = _processes(lab), _settings(lab)
+    # As a schedule would, before anybody has synced the minions.
+    for told in document(lab.apply()).values():
+        assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in str(told), told
     build(lab)
     assert _processes(lab) == running, "something was restarted by the upgrade"
     assert released.unannounced(released.differences(configured, _settings(lab))) == []
@@ -64,7 +66,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     )
     assert (told["result"], told["changed"]) == ("ok", []), told
     stage.wait_told("OK: ")
-    with pytest.raises(LabError, match="ERROR 1020") if _has_snapshots(stage) else nullcontext():
+    with pytest.raises(AssertionError, match="ERROR 1020") if _has_snapshots(stage) else nullcontext():
         update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "innodb_buffer_pool_dump_pct" in online["online"], online

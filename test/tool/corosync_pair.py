@@ -78,11 +78,11 @@ class Pair:
         (directory / "authkey").write_bytes(key)
         (directory / "authkey").chmod(0o400)
 
-    def start(self, node: str) -> None:
-        """Start a node's Corosync."""
+    def start(self, node: str, script: str = _START) -> None:
+        """Start a node's Corosync, or what another script says."""
         self.daemons[node] = subprocess.Popen(
             ["ip", "netns", "exec", self.namespace[node], "unshare", "--mount", "--pid", "--uts", "--fork", "--kill-child",
-             "sh", "-c", _START, "sh", str(self.root), str(self.scratch / node), node],
+             "sh", "-c", script, "sh", str(self.root), str(self.scratch / node), node],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True,
         )  # fmt: skip
 

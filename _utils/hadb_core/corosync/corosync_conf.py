@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -172,3 +173,27 @@ def label(section: Section) -> str:
     # An interface without a number is link 0. A uidgid may have a gid alone.
     names = (section.get(key) for key in (_NAMES[section.name], "nodeid", "gid"))
     return f"{section.name}[{next(filter(None, names), '0')}]"
+
+
+def with_value(tree: Section, path: str, value: str) -> Section:
+    """Return a file in which the setting at a path of :func:`flatten` has this value; sections that it lacks are added."""
+    head, dot, rest = re.split(r"(\.)(?![^\[]*\])|$", path, maxsplit=1)
+    if not dot:
+        others = tuple(item for item in tree.items if not (isinstance(item, Entry) and item.key == head))
+        return Section(tree.name, (*others, Entry(head, value)))
+    items = list(tree.items)
+    places = [index for index, item in enumerate(items) if isinstance(item, Section) and label(item) == head]
+    if not places:
+        return Section(tree.name, (*items, with_value(Section(head.partition("[")[0]), rest, value)))
+    inner = items[places[0]]
+    assert isinstance(inner, Section)
+    items[places[0]] = with_value(inner, rest, value)
+    return Section(tree.name, tuple(items))
+
+
+def named(tree: Section) -> Section:
+    """Return a file in which each node has a ``name``: without one its first address is that."""
+    items = tuple(named(item) if isinstance(item, Section) else item for item in tree.items)
+    if tree.name == "node" and not tree.get("name"):
+        items = (Entry("name", tree.get("ring0_addr") or ""), *items)
+    return Section(tree.name, items)

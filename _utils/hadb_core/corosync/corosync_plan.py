@@ -35,7 +35,7 @@ _KNOWN = {
     "resources": "watchdog_device",
     "nozzle": "name ipaddr ipprefix macaddr",
     "uidgid": "uid gid",
-    # corosync-qdevice(8) of 3.0.3; hadb has no use for it with two nodes, others do.
+    # corosync-qdevice(8) of 3.0.3.
     "quorum.device": "model timeout sync_timeout votes master_wins",
     "quorum.device.net": """tls host port algorithm tie_breaker connect_timeout force_ip_version
         keep_active_partition_tie_breaker""",
@@ -53,7 +53,7 @@ _RELOAD = re.compile(
     r"send_join|consensus|merge|downcheck|fail_recv_const|seqno_unchanged_const|window_size|max_messages|"
     r"miss_count_const|crypto_cipher|crypto_hash|knet_pmtud_interval)"
     r"|totem\.interface\[\d+\]\.knet_(link_priority|ping_interval|ping_timeout|ping_precision|pong_count)"
-    r"|logging\..+"
+    r"|logging\..+|quorum\.(two_node|wait_for_all|device\..+)"
 )
 
 NONE, RELOAD, RESTART = "none", "reload", "restart"
@@ -191,8 +191,14 @@ def plan_reload(nodes: Mapping[str, Mapping[str, Any]]) -> Plan:
     Corosync, or when a reload is not enough.
     """
     waiting = {node: found for node, found in sorted(nodes.items()) if found["changes"]}
+    votes_change = any(path.startswith("quorum.device.") for found in waiting.values() for path in found["changes"])
+    daemons = tuple(
+        Step("follow", f"corosync-qdevice on {node}", "not as in corosync.conf", "as in corosync.conf", {"node": node})
+        for node, found in sorted(nodes.items())
+        if found.get("device_due") or (votes_change and found.get("running"))
+    )
     if not waiting:
-        return Plan()
+        return Plan(daemons)
     names = ", ".join(sorted({path for found in waiting.values() for path in found["changes"]}))
     if len({found["file"] for found in nodes.values()}) > 1:
         raise Refused(
@@ -215,4 +221,4 @@ def plan_reload(nodes: Mapping[str, Mapping[str, Any]]) -> Plan:
     first = next(iter(waiting))
     old = {path: change["old"] for path, change in waiting[first]["changes"].items()}
     new = {path: change["new"] for path, change in waiting[first]["changes"].items()}
-    return Plan((Step("reload", "corosync, on all nodes", old, new, {"node": first}),))
+    return Plan((Step("reload", "corosync, on all nodes", old, new, {"node": first}), *daemons))

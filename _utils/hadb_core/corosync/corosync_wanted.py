@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from hadb_core.corosync.corosync_conf import Comment, Entry, Section
+from hadb_core.corosync import corosync_plan, quorum
+from hadb_core.corosync.corosync_conf import Comment, Entry, Section, with_value
 from hadb_core.errors import Invalid
 
 HEADER = "# Managed by Salt (hadb, state corosync.configured). Changes made here are overwritten."
 
 # Keys under hadb:corosync that go into the totem section under their own name.
 _TOTEM = ("crypto_cipher", "crypto_hash", "token", "consensus", "token_retransmits_before_loss_const")
+
+_FREE = re.compile(
+    rf"totem\.(?!(?:version|cluster_name|transport|secauth|key|keyfile|{'|'.join(_TOTEM)})$)\w+"
+    r"|totem\.interface\[\d\]\.(?:knet_\w+|mcastport)|(?:logging|system)\.\w+|nodelist\.node\[.+\]\.nodeid"
+)
 
 # Rounds of the token. It rests after 3 without a message, not after 30; a message that was lost is asked for before it
 # rests (docs/decisions/0062).
@@ -39,7 +46,8 @@ def wanted(cluster_name: str, nodes: Mapping[str, Sequence[str]], settings: Mapp
     settings
         ``hadb:corosync`` of the pillar without the key: ``port`` (UDP port of link 0, each
         further link takes the next), ``token`` and ``consensus`` (ms),
-        ``token_retransmits_before_loss_const``, ``crypto_cipher``, ``crypto_hash``.
+        ``token_retransmits_before_loss_const``, ``crypto_cipher``, ``crypto_hash``; perhaps further ``settings``, and a
+        ``quorum_device`` with the database's ``mount_point`` added.
 
     Node ids follow the sorted names, so that both nodes write the same file. Several links are
     all used at once (``active``): knet needs up to ten seconds to give up a link that has just
@@ -61,19 +69,52 @@ def wanted(cluster_name: str, nodes: Mapping[str, Sequence[str]], settings: Mapp
         *_ROUNDS,
         *(_interface(link, settings["port"], _pings(settings["token"], links)) for link in range(links)),
     ]
-    quorum = (Entry("provider", "corosync_votequorum"), Entry("two_node", "1"), Entry("wait_for_all", "1"))
     # The journal is syslog on Debian; a log file of its own would be a second place to look.
     logging = (
         Entry("to_stderr", "no"), Entry("to_logfile", "no"), Entry("to_syslog", "yes"),
         Entry("syslog_facility", "daemon"), Entry("debug", "off"),
     )  # fmt: skip
-    return Section("", (
+    file = Section("", (
         Comment(HEADER),
         Section("totem", tuple(totem)),
         Section("nodelist", tuple(_node(name, nodes[name], number) for number, name in enumerate(sorted(nodes), 1))),
-        Section("quorum", quorum),
+        quorum.section(settings.get("quorum_device")),
         Section("logging", logging),
     ))  # fmt: skip
+    for path, value in settings.get("settings", {}).items():
+        file = with_value(file, path, str(value))
+    return file
+
+
+def of_document(document: Mapping[str, Any]) -> Section:
+    """Return the file that ``hadb.corosync.config`` writes for a merged document."""
+    settings = dict(document["corosync"])
+    if "quorum_device" in settings:
+        mount_point = document["storage"]["filesystem"]["mount_point"]
+        settings["quorum_device"] = {**settings["quorum_device"], "mount_point": mount_point}
+    links = 1 if document["heartbeat"]["mode"] == "bond" else None
+    return wanted(document["cluster_name"], {name: node["links"][:links] for name, node in document["nodes"].items()}, settings)
+
+
+def is_free(path: str) -> bool:
+    """Return whether ``hadb:corosync:settings`` may have a setting: Corosync knows it, and no other key of the pillar sets it."""
+    return bool(_FREE.fullmatch(path)) and not corosync_plan.unknown_keys(with_value(Section(""), path, "0"))
+
+
+def setting_faults(document: Mapping[str, Any]) -> list[str]:
+    """Return what is wrong with ``hadb:corosync:settings`` and ``quorum_device``."""
+    settings, nodes = document["corosync"], document["nodes"]
+    sections = {f"[{name}]" for name in (*nodes, *range(max(len(node["links"]) for node in nodes.values())))}
+    found = [
+        f"hadb:corosync:settings:{path}: Corosync has no such setting here, or another key of the pillar sets it; remove it"
+        for path in settings.get("settings", ())
+        if not is_free(path) or ("[" in path and not any(name in path for name in sections))
+    ]
+    device = settings.get("quorum_device", {})
+    own = {word for name, node in nodes.items() for word in (name, node.get("minion_id"), node["address"], *node["links"])}
+    for key in (key for key in ("address", "minion") if device.get(key) and device[key] in own):
+        found.append(f"hadb:corosync:quorum_device:{key}: is {device[key]}, one of the two nodes, with which it would fail; name a third machine")
+    return found
 
 
 def timing_faults(settings: Mapping[str, Any]) -> list[str]:

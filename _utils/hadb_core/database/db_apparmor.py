@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_datadir, db_server
+from hadb_core.database import db_datadir, db_server, db_tls
 
 DIRECTORY = "/etc/apparmor.d"
 KERNEL = Path("/sys/kernel/security/apparmor")
@@ -51,11 +51,13 @@ def facts(flavour: str, kernel: Path = KERNEL) -> dict[str, Any]:
     }
 
 
-def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "") -> list[str]:
+def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "", tls: bool = False) -> list[str]:
     """Return the rules: directories (each itself needs one too), single files, the option file.
 
     backups
         Where the server writes copies of itself, if anywhere.
+    tls
+        It has hadb's certificate.
 
     The other directories are the data directory, the one in which an instance is made, and the temporary
     server's own.
@@ -66,6 +68,7 @@ def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "") ->
     lines = [line for place in places for line in (f"  {place}/ r,", f"  {place}/** rwk,")]
     # The socket has a lock file beside it.
     lines += [f"  {pattern} rw," for path in paths for pattern in (path, f"{path}.lock")]
+    lines += [f"  {db_tls.DIRECTORY}/* r,"] if tls else []
     # What a server says before it opens its log goes to a file of ocf:hadb:server.
     return [*lines, f"  {config} r,", "  /run/hadb/agents/*.output w,"]
 

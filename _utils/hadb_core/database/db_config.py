@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -34,6 +34,24 @@ class Server:
     settings: Mapping[str, Any] = field(default_factory=dict)
 
 
+def of_pillar(database: Mapping[str, Any]) -> Server:
+    """Return the server of ``hadb:database``."""
+    same = ("flavour", "datadir", "socket", "pid_file", "error_log", "port", "bind_address", "settings")
+    return Server(**{key: database[key] for key in same}, user=database["user"]["name"])
+
+
+def options(words: Iterable[str]) -> dict[str, Any]:
+    """Return what a server is told by its ``--name=value`` words; an option that repeats is a list, one without a value ``None``."""
+    found: dict[str, Any] = {}
+    for word in (word for word in words if word.startswith("--")):
+        key, equals, value = word.removeprefix("--").partition("=")
+        name = key.replace("-", "_")
+        before = found.pop(name, [])
+        repeats = equals and db_settings.REPEATED.fullmatch(name.removeprefix("loose_"))
+        found[name] = [*(before or []), value] if repeats else value if equals else None
+    return found
+
+
 def faults(settings: Mapping[str, Any]) -> list[str]:
     """Return why ``hadb:database:settings`` cannot be used, one sentence each; empty if it can."""
     return [fault for key, value in settings.items() for fault in db_settings.faults(str(key), value)]
@@ -42,10 +60,10 @@ def faults(settings: Mapping[str, Any]) -> list[str]:
 def render(server: Server) -> str:
     """Return the whole option file. The caller has checked the settings with :func:`faults`."""
     lines = [HEADER.rstrip(), "[client]", f"socket = {server.socket}", "", "[mysqld]"]
-    lines += [
-        name if value is None else f"{name} = {_written(value)}".rstrip()
-        for name, value in effective(server).items()
-    ]
+    for name, value in effective(server).items():
+        lines += (
+            [name] if value is None else [f"{name} = {_written(one)}".rstrip() for one in value.split("\n")]
+        )
     return "\n".join(lines) + "\n"
 
 
@@ -70,6 +88,8 @@ def effective(server: Server) -> dict[str, str | None]:
             continue
         # What hadb writes itself is never loose: it has to count.
         loose = "loose_" if db_settings.is_loose(str(key)) and name not in chosen else ""
+        if db_settings.REPEATED.fullmatch(name) and chosen.get(name) and said:
+            said = "\n".join(dict.fromkeys(f"{chosen[name]}\n{said}".split("\n")))
         chosen[loose + name] = said
     connections = int(chosen.get("max_connections", "0") or 0)
     chosen.setdefault("open_files_limit", str(max(LEAST_FILES, FILES_PER_CONNECTION * connections)))
@@ -86,7 +106,11 @@ def parse(text: str) -> dict[str, str]:
             group = line.strip("[]")
         elif line and line[0] not in "#;":
             name, _, value = line.partition("=")
-            found[f"{group}:{name.strip().replace('-', '_')}"] = value_of(value)
+            name = name.strip().replace("-", "_")
+            repeats = (
+                db_settings.REPEATED.fullmatch(name.removeprefix("loose_")) and f"{group}:{name}" in found
+            )
+            found[f"{group}:{name}"] = (f"{found[f'{group}:{name}']}," if repeats else "") + value_of(value)
     return found
 
 

@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from hadb_core.database import db_sql
-from hadb_core.errors import HadbError, Invalid
+from hadb_core.database import db_password, db_sql
+from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.plan import Plan, Step
 
 # Nova's installation guide, controller-install: three databases, one account for all of them.
@@ -23,6 +23,8 @@ PRESETS: Mapping[str, Mapping[str, Any]] = {
     },
 }
 ACCOUNTS = "hadb:database:accounts"
+KEYS = ("hosts", "grants", "tls", "plugin")
+"""What the pillar says of an account, besides its passwords."""
 
 
 # The servers' packages make these, and need them.
@@ -39,12 +41,16 @@ class Account:
         Database (``*`` for all) to privileges.
     password_key
         Where in the pillar its password is.
+    tls, plugin
+        As in the pillar; ``None`` and ``""`` where that says nothing.
     """
 
     name: str
     hosts: tuple[str, ...]
     grants: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     password_key: str = ""
+    tls: bool | None = None
+    plugin: str = ""
 
 
 @dataclass(frozen=True)
@@ -78,7 +84,9 @@ def wanted(presets: Sequence[str], databases: Mapping[str, Any], accounts: Mappi
         drafts[made["account"]] = {"hosts": made["hosts"], "grants": grants}
     bases.update({name: dict(options or {}) for name, options in databases.items()})
     for name, options in accounts.items():
-        given = {key: value for key, value in (options or {}).items() if key in ("hosts", "grants") and value}
+        given: dict[str, Any] = {
+            key: value for key, value in (options or {}).items() if key in KEYS and (value or value is False)
+        }
         draft = {"hosts": ("%",), "grants": {}, **drafts.get(name, {})}
         # An account's own grants are added to its preset's: Nova keeps its databases.
         drafts[name] = {**draft, **given, "grants": {**draft["grants"], **given.get("grants", {})}}
@@ -123,6 +131,11 @@ def plan(facts: Mapping[str, Any], target: Wanted, where: Mapping[str, Any]) -> 
     for account in target.accounts:
         for host in account.hosts:
             steps += _account_steps(account, host, facts["accounts"].get(f"{account.name}@{host}"), where)
+    if facts.get("no_tls") and (locked_out := [one.path for one in steps if one.args.get("required")]):
+        raise Refused(
+            f"the running server speaks no TLS, so nobody could log in with {', '.join(locked_out)} required",
+            "set hadb:database:tls, `salt 'db*' state.apply hadb`, `salt-run hadb.pending apply=True`, then this again",
+        )
     return Plan(tuple(steps), tuple(_remarks(facts, target)))
 
 
@@ -149,7 +162,9 @@ def _account_steps(
 ) -> list[Step]:
     who = f"{account.name}@{host}"
     args = {**where, "name": account.name, "host": host}
-    secret = {**args, "password_key": account.password_key}
+    has = (there or {}).get("plugin")
+    plugin = account.plugin or (has if has == db_password.ED25519 else "")
+    secret = {**args, "password_key": account.password_key, **({"plugin": plugin} if plugin else {})}
     steps = []
     if there is None:
         steps.append(Step("account_create", f"account {who}", None, "present", secret))
@@ -157,6 +172,11 @@ def _account_steps(
         steps.append(
             Step("account_password", f"password of {who}", "not as in the pillar", "as in the pillar", secret)
         )
+    elif plugin and plugin != has:
+        steps.append(Step("account_password", f"plugin of {who}", has, plugin, secret))
+    if account.tls is not None and account.tls != (there or {}).get("tls", False):
+        old, new = ("optional", "required") if account.tls else ("required", "optional")
+        steps.append(Step("account_tls", f"TLS of {who}", old, new, {**args, "required": account.tls}))
     have = (there or {}).get("grants", {})
     for database, rights in account.grants.items():
         held = set(have.get(database, ()))
@@ -219,7 +239,9 @@ def _account(name: str, draft: Mapping[str, Any], found: list[str]) -> Account |
     except Invalid as error:
         found += [f"{ACCOUNTS}:{name}: {fault}" for fault in error.faults]
         return None
-    return Account(name, tuple(hosts), grants, f"{ACCOUNTS}:{name}:password")
+    return Account(
+        name, tuple(hosts), grants, f"{ACCOUNTS}:{name}:password", draft.get("tls"), draft.get("plugin", "")
+    )
 
 
 def _has_password(options: Any) -> bool:

@@ -2,7 +2,8 @@
 
 An instance is made in a directory beside it and renamed into place when it is complete, so a data
 directory is either whole or not there. A directory that is neither empty nor an instance is
-somebody else's and is refused.
+somebody else's and is refused. Where it is the mount point, the complete instance is moved up
+piece by piece, and the next run finishes that.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from hadb_core.plan import Plan, Step
 
 MARKER = ".hadb-instance"  # in the data directory, written last
 PARTIAL = ".hadb-partial"  # in a directory that is being made, written first
+# What a volume's root has without being anybody's data.
+HOUSEKEEPING = ("lost+found", "hadb-partial")
 
 # What each server's system schema always has (10.4+ and 8.0+), relative to the data directory.
 SIGNS: Mapping[str, str] = {"mariadb": "mysql/global_priv.frm", "mysql": "mysql.ibd"}
@@ -36,6 +39,8 @@ class Place:
         Numeric uid, ``None`` if it does not exist.
     partial
         Whether a directory of an interrupted run is beside it.
+    moving
+        Whether that one is complete, and was being moved into the mount point.
     """
 
     mounted: bool
@@ -43,22 +48,29 @@ class Place:
     signs: Collection[str] = ()
     owner: int | None = None
     partial: bool = False
+    moving: bool = False
 
 
-def partial_of(datadir: str) -> str:
-    """Return where an instance for ``datadir`` is made: beside it, so that a rename is enough."""
+def partial_of(datadir: str, mount_point: str = "") -> str:
+    """Return where an instance for ``datadir`` is made: beside it, so that a rename is enough; in it, where it is the mount point."""
     # Not a hidden name: MySQL skips hidden directories when it looks for its files (9.7, seen).
-    return f"{datadir.rstrip('/')}.hadb-partial"
+    return datadir.rstrip("/") + (
+        "/hadb-partial" if is_mount_point(datadir, mount_point) else ".hadb-partial"
+    )
+
+
+def is_mount_point(datadir: str, mount_point: str) -> bool:
+    """Return whether the data lies right in the root of the volume."""
+    return datadir.rstrip("/") == mount_point.rstrip("/")
 
 
 def faults(datadir: str, mount_point: str) -> list[str]:
-    """Return why this data directory cannot be used: it must be a directory below the mount point."""
-    inside = posixpath.normpath(datadir).startswith(posixpath.normpath(mount_point).rstrip("/") + "/")
+    """Return why this data directory cannot be used: it must be the mount point, or a directory below it."""
+    inside = f"{posixpath.normpath(datadir)}/".startswith(posixpath.normpath(mount_point).rstrip("/") + "/")
     if posixpath.isabs(datadir) and inside and posixpath.normpath(datadir) == datadir.rstrip("/"):
         return []
     return [
-        f"hadb:database:datadir ({datadir}) must be a directory below the mount point {mount_point}, "
-        "not the mount point itself (lost+found is there)"
+        f"hadb:database:datadir ({datadir}) must be the mount point {mount_point}, or a directory below it"
     ]
 
 
@@ -97,6 +109,8 @@ def plan(
     """
     _refuse_wrong_place(datadir, mount_point)
     remarks = () if place.mounted else _refuse_unmounted(mount_point, test)
+    if place.mounted and place.moving:
+        return Plan((Step("initialise", f"instance {datadir}", "partly in place", flavour, args),))
     there = flavour_in(place) if place.mounted else ""
     if there:
         _refuse_wrong_instance(place, there, datadir, flavour, uid)
@@ -109,7 +123,7 @@ def plan(
         )
     steps = [Step("initialise", f"instance {datadir}", None, flavour, args)]
     if place.mounted and place.partial:
-        leftover = partial_of(datadir)
+        leftover = partial_of(datadir, mount_point)
         steps.insert(
             0,
             Step(

@@ -42,13 +42,15 @@ _COLLATIONS: Mapping[str, str] = {
 _ACCOUNTS: Mapping[str, str] = {
     "mariadb": """SELECT JSON_OBJECT('kind', 'account', 'name', User, 'host', Host,
  'plugin', JSON_VALUE(Priv, '$.plugin'), 'stored', HEX(JSON_VALUE(Priv, '$.authentication_string')),
+ 'tls', COALESCE(JSON_VALUE(Priv, '$.ssl_type'), 0) > 0,
  'others', JSON_EXISTS(Priv, '$.auth_or'), 'also', JSON_EXTRACT(Priv, '$.auth_or'), 'locked', COALESCE(JSON_VALUE(Priv, '$.account_locked'), 0))
  FROM mysql.global_priv WHERE COALESCE(JSON_VALUE(Priv, '$.is_role'), 0) = 0;
+SELECT JSON_OBJECT('kind', 'no tls') FROM DUAL WHERE @@have_ssl <> 'YES';
 """,
     "mysql": """SELECT JSON_OBJECT('kind', 'account', 'name', User, 'host', Host, 'plugin', plugin,
  'stored', HEX(authentication_string), 'others', 0, 'also', IF(User_attributes->'$.additional_password' IS NULL, JSON_ARRAY(),
  JSON_ARRAY(JSON_OBJECT('plugin', plugin, 'authentication_string', User_attributes->>'$.additional_password'))),
- 'locked', account_locked = 'Y') FROM mysql.user;
+ 'locked', account_locked = 'Y', 'tls', ssl_type <> '') FROM mysql.user;
 """,
 }
 # Privileges that have no column in mysql.user are here only.
@@ -150,7 +152,7 @@ def content(flavour: str, found: Iterable[Mapping[str, Any]], check: Check) -> d
     """Return ``{"databases": {...}, "accounts": {"nova@%": {...}}}`` without any stored password.
 
     Of MariaDB also ``general``, those of Nova's databases with tables in ``utf8mb3_general_ci``, and ``new_tables``, the collations
-    that new ones get, where there are any.
+    that new ones get, where there are any, and ``no_tls`` where it speaks none.
 
     check
         ``(account, plugin, stored)`` -> whether the stored forms are of the passwords wanted, ``None`` if
@@ -166,6 +168,8 @@ def content(flavour: str, found: Iterable[Mapping[str, Any]], check: Check) -> d
             facts["accounts"][f"{row['name']}@{row['host']}"] = _account(row, check)
         elif row["kind"] == "new tables":
             facts["new_tables"] = row["value"]
+        elif row["kind"] == "no tls":
+            facts["no_tls"] = True
         elif row["kind"] == "tables":
             facts.setdefault("general", []).append(row["name"])
         elif row["kind"] == "right":
@@ -253,6 +257,7 @@ def _account(row: Mapping[str, Any], check: Check) -> dict[str, Any]:
         "password": check(f"{row['name']}@{row['host']}", plugin, [stored, *_also(row)]),
         "open": not int(row["locked"]) and (bare or not row["name"]),
         "locked": bool(int(row["locked"])),
+        **({"tls": True} if row.get("tls") else {}),
         "grants": {},
     }
 
@@ -261,7 +266,7 @@ def _also(row: Mapping[str, Any]) -> Iterator[bytes]:
     """Yield the further passwords that let an account in, as they are stored."""
     methods = row.get("also") or ()
     for method in json.loads(methods) if isinstance(methods, str) else methods:
-        if method.get("plugin") in (db_password.NATIVE, db_password.SHA2):
+        if method.get("plugin") in (db_password.NATIVE, db_password.SHA2, db_password.ED25519):
             yield str(method.get("authentication_string", "")).encode()
 
 

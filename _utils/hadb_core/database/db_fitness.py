@@ -6,7 +6,7 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from hadb_core.database import db_apparmor, db_facts
+from hadb_core.database import db_apparmor, db_facts, db_tls
 
 Reason = dict[str, Any]
 # In the kernel's table of sockets: the column, and what it says of one that listens.
@@ -55,7 +55,9 @@ def other_release(installed: str, running: str) -> Iterator[Reason]:
 def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]) -> Iterator[Reason]:
     """Yield that AppArmor lacks hadb's rules; ``facts`` as of :func:`hadb_core.database.db_apparmor.facts`."""
     places = [database["socket"], database["pid_file"], database["error_log"]]
-    rules = db_apparmor.rules(database["datadir"], places, database["config_file"], backups)
+    rules = db_apparmor.rules(
+        database["datadir"], places, database["config_file"], backups, "tls" in database
+    )
     wanted = db_apparmor.override(database["flavour"], rules, facts["profiles"], facts["local"])
     if facts["enabled"] and wanted and wanted.text != facts["local"]:
         yield reason(
@@ -106,6 +108,7 @@ def certificate(name: str, path: str, ends: datetime.datetime, now: datetime.dat
     days = (ends - now).days
     if days < _DAYS_BEFORE:
         when = f"expires in {days} days" if days >= 0 else f"expired on {ends:%Y-%m-%d}"
-        yield reason(
-            f"{name} {path} {when}", f"put a new certificate there, on both nodes: {path}", warning=True
-        )
+        renew = f"put a new certificate there, on both nodes: {path}"
+        if path in db_tls.SETTINGS.values():
+            renew = f"renew {db_tls.WHERE}, then `salt-run hadb.deploy`"
+        yield reason(f"{name} {path} {when}", renew, warning=True)

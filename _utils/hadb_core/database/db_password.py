@@ -8,6 +8,7 @@ could lock an account or fail for an account that may not come from this host.
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import secrets
 import string
@@ -15,11 +16,21 @@ from collections.abc import Sequence
 
 NATIVE = "mysql_native_password"
 SHA2 = "caching_sha2_password"
+ED25519 = "ed25519"
+PLUGINS = {"mariadb": (NATIVE, ED25519), "mysql": (SHA2,)}
+"""What hadb can give an account; the first is the usual one."""
 
 SALT_LENGTH = 20  # bytes; CRYPT_SALT_LENGTH in MySQL's include/crypt_genhash_impl.h
 ROUNDS_UNIT = 1000  # caching_sha2_password stores thousands of rounds, "005" by default
 _SALT_LETTERS = (string.ascii_letters + string.digits).encode()
 _ALPHABET = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+# RFC 8032, 5.1: the field, the curve's constant, and its base point.
+_P = 2**255 - 19
+_D = -121665 * pow(121666, -1, _P) % _P
+_BASE = (
+    15112221349535400772501151409588531511454012693041857206046113283949847762202,
+    4 * pow(5, -1, _P) % _P,
+)
 
 
 def native(password: str) -> str:
@@ -39,8 +50,31 @@ def sha2(password: str, salt: bytes | None = None, thousands: int = 5) -> bytes:
     return b"$A$%03X$" % thousands + salt + _sha256_crypt(password.encode(), salt, thousands * ROUNDS_UNIT)
 
 
-def stored(flavour: str, password: str) -> bytes:
-    """Return what hadb makes a server of this flavour store for ``password``."""
+def ed25519(password: str) -> str:
+    """Return what MariaDB's ``ed25519`` stores: the public key whose secret is the password.
+
+    Libraries take only secrets of 32 bytes.
+
+    >>> ed25519("secret")
+    'ZIgUREUg5PVgQ6LskhXmO+eZLS0nC8be6HPjYWR4YJY'
+    """
+    scalar = int.from_bytes(hashlib.sha512(password.encode()).digest()[:32], "little") & (2**254 - 8) | 2**254
+    point = (0, 1)
+    for bit in f"{scalar:b}":
+        point = _sum(_sum(point, point), _BASE if bit == "1" else (0, 1))
+    return base64.b64encode((point[1] | (point[0] & 1) << 255).to_bytes(32, "little")).decode().rstrip("=")
+
+
+def _sum(one: tuple[int, int], other: tuple[int, int]) -> tuple[int, int]:
+    (a, b), (x, y) = one, other
+    twist = _D * a * b * x * y
+    return (a * y + x * b) * pow(1 + twist, -1, _P) % _P, (b * y + a * x) * pow(1 - twist, -1, _P) % _P
+
+
+def stored(flavour: str, password: str, plugin: str = "") -> bytes:
+    """Return what hadb makes a server of this flavour store for ``password``, by default for its usual plugin."""
+    if plugin == ED25519:
+        return ed25519(password).encode()
     return sha2(password) if flavour == "mysql" else native(password).encode()
 
 
@@ -49,8 +83,8 @@ def matches(plugin: str, held: bytes, password: str) -> bool:
 
     A plugin that hadb does not set is "no": the account then gets the plugin of its flavour.
     """
-    if plugin == NATIVE:
-        return secrets.compare_digest(held, native(password).encode())
+    if plugin in PLUGINS["mariadb"]:
+        return secrets.compare_digest(held, stored("mariadb", password, plugin))
     if plugin == SHA2:
         return _matches_sha2(held, password)
     return False
@@ -64,8 +98,8 @@ def all_match(plugin: str, held: Sequence[bytes], passwords: Sequence[str]) -> b
     passwords
         In the same order; MariaDB has none.
     """
-    if plugin == NATIVE:
-        return set(held) == {native(password).encode() for password in passwords}
+    if plugin in PLUGINS["mariadb"]:
+        return set(held) == {stored("mariadb", password, plugin) for password in passwords}
     return len(held) == len(passwords) and all(
         matches(plugin, one, password) for one, password in zip(held, passwords, strict=True)
     )

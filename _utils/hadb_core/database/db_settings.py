@@ -51,6 +51,11 @@ OWNED: Mapping[str, str] = {
     "log_error": "error_log",
     "user": "user:name",
 }
+# Each line adds to those before it; of any other option the last one counts.
+REPEATED = re.compile(
+    r"plugin_load_add|ignore_db_dirs?|binlog_(do|ignore)_db|performance_schema_instrument"
+    r"|replicate_(do_db|ignore_db|rewrite_db|(wild_)?(do|ignore)_table)"
+)
 # What hadb itself counts with.
 _NUMBERS = frozenset({"max_connections", "open_files_limit"})
 
@@ -78,7 +83,7 @@ _WHOLE = frozenset(
 
 
 def canonical(key: str, value: Any) -> tuple[str, str | None]:
-    """Return a setting's name and value as the server understands them; ``None`` is a name without a value.
+    """Return a setting's name and value as the server understands them; ``None`` is a name without a value, a list has a line for each.
 
     ``("skip-innodb-doublewrite", None)`` is ``("innodb_doublewrite", "OFF")``.
     """
@@ -113,6 +118,10 @@ def faults(key: str, value: Any) -> list[str]:
     where = f"{WHERE}:{key}"
     if not _NAME.fullmatch(key):
         return [f"{where}: {key!r} cannot be the name of a setting; check the spelling"]
+    if isinstance(value, list):
+        if not REPEATED.fullmatch(canonical(key, None)[0]):
+            return [f"{where}: is a list, but the server takes only the last one of these; write one value"]
+        return [fault for one in value for fault in faults(key, one)]
     if not isinstance(value, (str, int, float, bool, type(None))) or any(c in str(value) for c in "\n\r\0"):
         return [f"{where}: write one value on one line"]
     name, said = canonical(key, value)
@@ -139,6 +148,8 @@ def spellings(value: str) -> frozenset[str]:
 
 
 def _said(value: Any) -> str | None:
+    if isinstance(value, list):
+        return "\n".join(map(str, value))
     if isinstance(value, bool):
         return "ON" if value else "OFF"
     return None if value is None else str(value).strip()

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+from hadb_core.database import db_password
 from hadb_core.errors import Invalid
 
 # Without NO_AUTO_CREATE_USER, which MySQL 8 no longer knows, MariaDB's GRANT makes a missing account,
@@ -23,6 +24,9 @@ ALL = "ALL PRIVILEGES"
 EVERYWHERE = "*"  # as the database of a grant: *.*
 # What a server takes, and calls otherwise.
 _SPELT = {"ALL": ALL, "REPLICA MONITOR": "SLAVE MONITOR"}
+
+# For a server that was started before its option file loaded the plugin.
+_INSTALL_ED25519 = "INSTALL PLUGIN IF NOT EXISTS ed25519 SONAME 'auth_ed25519';\n"
 
 _ESCAPES = {"\\": "\\\\", "'": "''", "\n": "\\n", "\r": "\\r", "\x1a": "\\Z"}
 _OPTION_ESCAPES = {"\\": "\\\\", '"': '\\"', "\n": "\\n", "\r": "\\r", "\t": "\\t"}
@@ -113,24 +117,34 @@ def option_file(group: str, options: dict[str, str]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def create_account(flavour: str, name: str, host: str, stored: bytes, *before: bytes) -> str:
+def require_tls(name: str, host: str, required: bool) -> str:
+    """Return what lets an account log in over TLS only, or in any way."""
+    return f"ALTER USER {account(name, host)} REQUIRE {'SSL' if required else 'NONE'};\n"
+
+
+def create_account(
+    flavour: str, name: str, host: str, stored: bytes, *before: bytes, plugin: str = ""
+) -> str:
     """Return what makes an account. It fails for one that exists: somebody made it meanwhile.
 
     stored, before
         The stored form of its password (see :mod:`hadb_core.database.db_password`), and of the one before where that also lets in.
+    plugin
+        That they are of; by default the server's usual one.
     """
-    return _let_in("CREATE", flavour, account(name, host), stored, *before)
+    return _let_in("CREATE", flavour, account(name, host), plugin, stored, *before)
 
 
-def alter_account(flavour: str, name: str, host: str, stored: bytes, *before: bytes) -> str:
+def alter_account(flavour: str, name: str, host: str, stored: bytes, *before: bytes, plugin: str = "") -> str:
     """Return what gives an account these passwords and no other; as :func:`create_account`."""
-    return _let_in("ALTER", flavour, account(name, host), stored, *before)
+    return _let_in("ALTER", flavour, account(name, host), plugin, stored, *before)
 
 
-def _let_in(verb: str, flavour: str, who: str, stored: bytes, *before: bytes) -> str:
+def _let_in(verb: str, flavour: str, who: str, plugin: str, stored: bytes, *before: bytes) -> str:
     if flavour != "mysql":
-        ways = (f"mysql_native_password USING {text(one.decode())}" for one in (stored, *before))
-        return f"{verb} USER {who} IDENTIFIED VIA {' OR '.join(ways)};\n"
+        ways = (f"{plugin or db_password.NATIVE} USING {text(one.decode())}" for one in (stored, *before))
+        install = _INSTALL_ED25519 if plugin == db_password.ED25519 else ""
+        return f"{install}{verb} USER {who} IDENTIFIED VIA {' OR '.join(ways)};\n"
     # The one before is that which the account has when it gets the new one.
     first, *then = (
         f"USER {who} IDENTIFIED WITH caching_sha2_password AS 0x{one.hex()}" for one in (*before, stored)

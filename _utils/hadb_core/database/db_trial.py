@@ -55,6 +55,14 @@ _FOR_A_TRIAL_OF: Mapping[str, tuple[str, ...]] = {
         "--loose-sha256-password-auto-generate-rsa-keys=OFF",
     ),
 }
+# Variables of which a trial tells nothing: it sets them itself, or they are of one machine, instance or moment.
+_OF_THE_TRIAL = re.compile(
+    r"skip_(networking|grant_tables|slave_start|replica_start)|performance_schema\w*|large_pages?\w*|key_buffer_size"
+    r"|innodb_(buffer_pool_(size\w*|chunk_size|instances|load_at_startup)|adaptive_hash_index_cells|log_(buffer_size|file_size)|redo_log_capacity|data_file_path|undo_tablespaces)"
+    r"|innodb_\w+_(buffering|write_through|threads|cleaners|pages|mmap)|aria_pagecache_buffer_size|query_cache_(size|type)|\w+_auto_generate_\w+"
+    r"|auto_generate_certs|(have_)?(open)?ssl(_\w+)?|\w*(file|dir|path|basename|index|priv)|log_bin|sql_log_bin|relay_log|gtid_\w+"
+    r"|server_uu?id|report_port|time_zone|event_scheduler|open_files_limit|basedir|mysqlx\w*"
+)
 # With a time, or before the log is open: "2026-12-19 18:30:46 0 [ERROR] mariadbd: ...", "/usr/sbin/mysqld: ...".
 _ERROR = re.compile(
     r"(?:.*\[ERROR\]\s+(?:\[MY-\d+\] \[\w+\] )?(?:Buffered error: )?(?:\S*(?:mariadbd|mysqld|hadb-trial): )?"
@@ -86,6 +94,23 @@ def text(config: str, directory: str, absent: str = "") -> str:
 def is_named(zone: str) -> bool:
     """Return whether a time zone is looked up in tables: neither the system's own nor an offset."""
     return bool(zone) and zone.upper() != "SYSTEM" and not re.fullmatch(r"[+-]\d{1,2}:\d\d", zone)
+
+
+def tells(variable: str) -> bool:
+    """Return whether a trial server has the value that the real one would."""
+    return not _OF_THE_TRIAL.fullmatch(variable) and not _LEFT_OUT.fullmatch(variable)
+
+
+def dump(flavour: str, file: str) -> str:
+    """Return the statement by which a trial server writes its variables for :func:`variables`."""
+    table = "performance_schema" if flavour == "mysql" else "information_schema"
+    return f"SELECT LOWER(VARIABLE_NAME), HEX(COALESCE(VARIABLE_VALUE, '')) FROM {table}.global_variables INTO OUTFILE '{file}';\n"
+
+
+def variables(dumped: str) -> dict[str, str]:
+    """Return what :func:`dump` has written."""
+    rows = (line.split("\t") for line in dumped.splitlines())
+    return {name: bytes.fromhex(value).decode("utf-8", "replace") for name, value in rows}
 
 
 def places(config: str, absent: str = "") -> dict[str, str]:

@@ -7,7 +7,7 @@ import time
 
 from hadb_core import daemon, notices
 from hadb_core.errors import HadbError
-from hadb_core.monitor import actions, clients, disks, judge, network, node, readiness, server
+from hadb_core.monitor import actions, clients, disks, judge, network, node, readiness, server, votes
 from hadb_core.notices import TOLD, Notice
 from hadb_core.process import directly
 
@@ -28,7 +28,7 @@ class Monitor:
         self._clients, self._server = clients.Clients(here), server.Server(here)
         self._storage, self._crashes = judge.Storage(here.failover_after), actions.CrashLoop(here)
         self._readiness, self._due, self._outage = readiness.Readiness(here), 0.0, ""
-        self._peer_is_ready = False
+        self._peer_is_ready, self._votes = False, votes.Votes()
 
     def run(self) -> None:
         """Report once a second."""
@@ -38,6 +38,7 @@ class Monitor:
             self._clients.save,
             self._server.run,
             self._readiness.run,
+            self._votes.run,
         )
         reporter = daemon.Reporter("hadb-monitor.prom")
         for _ in daemon.seconds(*probes, *(one.run for one in self._segments), self._act):
@@ -93,7 +94,7 @@ class Monitor:
             for one in self._segments
             if one.conflict
         )
-        return self._server.notice or next(conflicts, None)
+        return self._server.notice or next(conflicts, self._votes.notice)
 
     def _act(self) -> None:
         while True:

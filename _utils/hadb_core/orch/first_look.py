@@ -13,7 +13,7 @@ from hadb_core.findings import MINION, Finding
 _MASTERS = re.compile(r"utils/hadb_|(modules|states|runners)/(hadb\w*|corosync)\.py$")
 
 
-def older(outdated: Collection[str]) -> str:
+def older(outdated: Collection[str], environment: str = "base") -> str:
     """Return that the master's own copy of hadb is older than its file server's, ``""`` when it is not.
 
     outdated
@@ -26,9 +26,10 @@ def older(outdated: Collection[str]) -> str:
     if not names:
         return ""
     more = f" and {len(names) - 1} more" if len(names) > 1 else ""
+    where = "" if environment == "base" else f" saltenv=base,{environment}"
     return (
         f"the master's own copy of hadb is older than the formula in its file_roots ({names[0]}{more}). "
-        "What to do: `salt-run saltutil.sync_all`, then run this again"
+        f"What to do: `salt-run saltutil.sync_all{where}`, then run this again"
     )
 
 
@@ -90,29 +91,30 @@ def no_pillar(pillar: Mapping[str, Any], minion: str, master: bool, unreadable: 
     return f"{told}. What to do: in the pillar's top.sls, below `base:`, add `'{minion}': [hadb]`, with the file that the nodes get"
 
 
-def no_formula(name: str, environments: Collection[str]) -> tuple[str, str]:
+def no_formula(name: str, environments: Collection[str], wanted: str = "base") -> tuple[str, str]:
     """Return why the formula's own files cannot be read, and what to do.
 
     name
         The file that was asked for, below ``salt://``.
     environments
         The Salt environments whose file server lists it.
+    wanted
+        The one in which it was looked for.
 
-    >>> no_formula("hadb/parameters/defaults.yaml", ["prod"])[0]
-    "the hadb formula is in Salt's environment 'prod', not in 'base'"
+    >>> no_formula("hadb/parameters/defaults.yaml", ["dev", "prod"])[0]
+    "the hadb formula is in the Salt environments dev, prod, not in 'base'"
     """
-    if "base" in environments:
+    if wanted in environments:
         return (
             f"Salt's master cannot read salt://{name}",
             "make the formula's folder readable for the master's user: `chmod -R a+rX`",
         )
     if environments:
-        here = ", ".join(environments)
         return (
-            f"the hadb formula is in Salt's environment '{here}', not in 'base'",
-            "add its folder to file_roots:base on the master",
+            f"the hadb formula is in the Salt environments {', '.join(sorted(environments))}, not in '{wanted}'",
+            f"write `saltenv: {max(environments)}` under hadb in the pillar",
         )
     return (
         f"Salt's master has no file salt://{name}",
-        "add the formula's folder to file_roots:base and make it readable for the master's user",
+        f"add the formula's folder to file_roots:{wanted} and make it readable for the master's user",
     )

@@ -130,9 +130,14 @@ def summary(states: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
     # What follows a failed step only says so; the first failure is the reason.
     for one in failed[:1]:
         shown["failed"] = {
-            str(one.get("__id__", one.get("name"))): [one["comment"], *_failed_states(one.get("changes", {}))]
+            str(one.get("__id__", one.get("name"))): [_reason(one), *_failed_states(one.get("changes", {}))]
         }
     return shown
+
+
+def _reason(state: Mapping[str, Any]) -> Any:
+    """Return why a state failed; in a dry run ``test.fail_without_changes`` has that as its name alone."""
+    return state["name"] if str(state["comment"]).startswith("If we weren't testing") else state["comment"]
 
 
 def _failed_states(changes: Mapping[str, Any]) -> Iterator[str]:

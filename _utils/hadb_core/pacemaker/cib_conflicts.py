@@ -55,11 +55,11 @@ def conflicts(root: ET.Element, resources: Iterable[ET.Element]) -> list[Objecti
     ]
 
 
-def rivals(root: ET.Element, resources: Iterable[ET.Element]) -> set[str]:
-    """Return the ids of the resources that have something of hadb's; arguments as for :func:`conflicts`."""
+def rivals(root: ET.Element, resources: Iterable[ET.Element]) -> dict[str, str]:
+    """Return the resources that have something of hadb's, each with the one of hadb's; arguments as for :func:`conflicts`."""
     ours = {item.get("id", ""): item for top in resources for item in top.iter("primitive")}
     theirs = _of_others(root, ours)
-    return {theirs[claim] for claim in _claims(ours, {}) if claim in theirs}
+    return {theirs[claim]: name for claim, name in _claims(ours, {}).items() if claim in theirs}
 
 
 def _of_others(root: ET.Element, ours: Collection[str]) -> Claims:
@@ -73,7 +73,7 @@ def _objection(claim: tuple[str, str], theirs: str, container: str, ours: str, i
     path = _PATHS.get(what) or f"hadb:vips:{ours.removeprefix('vip-')}:address"
     return Objection(
         f"the {what} {value} ({path}) belongs to the cluster resource {theirs}, which is not hadb's: two nodes could use it at once",
-        f"choose another {what}, or remove the old resource: `crm resource stop {container}`, then `crm configure delete {container}`",
+        f"if {container} is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another {what}",
         in_force,
     )
 

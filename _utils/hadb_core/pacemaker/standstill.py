@@ -112,7 +112,7 @@ def _membership(cluster: Cluster) -> Iterator[str]:
         away = ", ".join(name for name, node in cluster["nodes"].items() if not node["online"])
         yield (
             f"There is no quorum without {away}: after both nodes were down each waits for the other one (wait_for_all). Start it; "
-            "if it is certain to stay off, docs/runbook.md has the way to go on without it"
+            "if it is certain to stay off, docs/runbook.md has the way to go on without it. With a quorum device: start that"
         )
     for name, node in cluster["nodes"].items():
         if node["pending"]:

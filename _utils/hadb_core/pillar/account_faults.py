@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hadb_core.database import db_content, db_sql
+from hadb_core.database import db_content, db_password, db_sql
 from hadb_core.pillar import server_settings
 from hadb_core.pillar.readers import flag
 from hadb_core.pillar.wording import fault, line, written
@@ -44,6 +44,10 @@ def faults(database: Mapping[str, Any]) -> Iterator[str]:
     for name, account in accounts.items():
         if name != "root":
             yield from _grants(f"{path}:{name}:grants", account.get("grants", {}))
+        offered = db_password.PLUGINS[database["flavour"]]
+        if account.get("plugin", offered[0]) not in offered:
+            wrong = f"is {account['plugin']}, which {database['flavour']} does not have"
+            yield fault(f"{path}:{name}:plugin", wrong, f"plugin: {offered[0]}")
 
 
 def remarks(database: Mapping[str, Any]) -> Iterator[str]:

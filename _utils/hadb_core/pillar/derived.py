@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from hadb_core.database import db_binlog
+from hadb_core.database import db_binlog, db_tls
 from hadb_core.pacemaker.cib_values import old_property_name
 from hadb_core.pillar import server_settings
 
@@ -34,6 +34,8 @@ _RETURN = 2
 _LONGEST = 1500  # s, as in the schema
 # Since MariaDB 11.6 an update fails with error 1020 where another client has changed the row since it was read.
 _FOR_NOVA = {"loose-innodb-snapshot-isolation": "OFF"}
+# MariaDB would take it for a database.
+_IN_THE_ROOT = {"loose-ignore-db-dirs": "lost+found"}
 
 
 def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
@@ -69,21 +71,40 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
         theirs = _mapping(given, "backup")
         is_logged = backup.get("log") if theirs.get("log") is None else theirs["log"]
         logged = db_binlog.SETTINGS if theirs.get("directory") and is_logged is True else {}
-        chosen = {
-            **database,
-            **{key: one for key, one in _mapping(given, "database").items() if one is not None},
-        }
+        chosen = {**database, **_mapping(given, "database")}
+        mount_point = {
+            **ours.get("storage", {}).get("filesystem", {}),
+            **_mapping(given, "storage", "filesystem"),
+        }.get("mount_point")
         presets = chosen.get("presets")
         is_for_nova = isinstance(presets, list) and "openstack_nova" in presets
         own = {
             **database["settings"],
             **(_FOR_NOVA if is_for_nova and chosen.get("flavour") == "mariadb" else {}),
+            **(db_tls.SETTINGS if "tls" in chosen else {}),
+            **(_IN_THE_ROOT if chosen.get("datadir") == mount_point else {}),
         }
         changed["database"] = {**database, "settings": {**server_settings.matched(own, settings), **logged}}
         if any(_version(vip.get("address")) == 6 for vip in _values(given, "vips")):
             # The server's word for both protocols; 0.0.0.0 is deaf to IPv6.
             changed["database"]["bind_address"] = "*"
     return {**ours, **changed}
+
+
+def with_plugins(document: dict[str, Any]) -> dict[str, Any]:
+    """Return a merged document whose server loads the plugin that an account needs: one that replays binlogs needs it too."""
+    database = _mapping(document, "database")
+    settings = database.get("settings")
+    if not isinstance(settings, Mapping) or all(
+        one.get("plugin") != "ed25519" for one in _values(database, "accounts")
+    ):
+        return document
+    key = next((key for key in settings if server_settings.bare(key) == "plugin_load_add"), "plugin_load_add")
+    loaded = settings.get(key) or []
+    if "auth_ed25519" in str(loaded):
+        return document
+    more = {key: [*(loaded if isinstance(loaded, list) else [loaded]), "auth_ed25519"]}
+    return {**document, "database": {**database, "settings": {**settings, **more}}}
 
 
 def _patience(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:

@@ -209,6 +209,12 @@ def _vips(seen: Seen, vip: str) -> Iterator[str]:
     yield f"    nova: {{address: {vip or '...'}, prefix_length: {_network(first).prefixlen}, interface: {_interface(first)}}}"
 
 
+def own_address(towards_master: str, named: Sequence[str], interfaces: Mapping[str, Sequence[str]]) -> str:
+    """Return a node's address: that by which it reaches the master. Where it is the master, that of its name, or its first."""
+    own = [address.partition("/")[0] for of in interfaces.values() for address in of]
+    return next((one for one in (towards_master, *named, *own) if one in own), towards_master)
+
+
 def _interface(node: Mapping[str, Any]) -> str:
     """Return the interface that has a node's own address."""
     return next(name for name, of in node["interfaces"].items() if _has(of, node["address"]))

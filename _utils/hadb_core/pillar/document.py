@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, MutableMapping
 from typing import Any
 
 from hadb_core.errors import Invalid
@@ -35,6 +36,36 @@ def merge(*layers: Mapping[str, Any]) -> dict[str, Any]:
     return result
 
 
+def beyond(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what has to be merged into ``old`` to get ``new``.
+
+    >>> beyond({"a": {"b": 1, "c": 2}, "d": 3}, {"a": {"b": 1}, "d": 3})
+    {'a': {'c': 2}}
+    """
+    found = {}
+    for key, value in new.items():
+        if isinstance(value, Mapping) and isinstance(old.get(key), Mapping):
+            if inner := beyond(value, old[key]):
+                found[key] = inner
+        elif key not in old or old[key] != value:
+            found[key] = _copy(value)
+    return found
+
+
+@contextlib.contextmanager
+def overlaid(pillar: MutableMapping[str, Any], given: Mapping[str, Any] | None) -> Iterator[None]:
+    """Let a minion's ``__pillar__`` say for one job what was given for one run."""
+    if not given or "hadb" not in pillar:
+        yield
+        return
+    saved = pillar["hadb"]
+    pillar["hadb"] = merge({"hadb": saved}, given)["hadb"]
+    try:
+        yield
+    finally:
+        pillar["hadb"] = saved
+
+
 def layers(
     defaults: Mapping[str, Any], os_family: Mapping[str, Any], release: str, pillar: Any
 ) -> dict[str, Any]:
@@ -52,7 +83,7 @@ def layers(
     given = taken(plain(pillar), SCHEMA)
     given = given if isinstance(given, dict) else {}
     ours = _known(merge(defaults, family, os_family.get("releases", {}).get(release, {})), SCHEMA)
-    return complete(merge(derived.defaults(ours, given), given))
+    return complete(derived.with_plugins(merge(derived.defaults(ours, given), given)))
 
 
 def complete(document: Mapping[str, Any]) -> dict[str, Any]:

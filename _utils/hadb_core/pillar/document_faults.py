@@ -13,7 +13,7 @@ from hadb_core.database import db_content
 from hadb_core.errors import Invalid
 from hadb_core.fencing import redfish
 from hadb_core.pillar import account_faults, interfaces, network_faults, property_faults, setting_faults
-from hadb_core.pillar.document import layers
+from hadb_core.pillar.document import layers, redacted
 from hadb_core.pillar.key_faults import missing
 from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_nodes import NODE
@@ -24,7 +24,7 @@ from hadb_core.storage import reservation
 Document = Mapping[str, Any]
 # More than a human reads at once.
 _MOST = 100
-_SYSTEM = ("/etc", "/usr", "/var", "/boot", "/home", "/root", "/run", "/tmp", "/var/lib", "/var/lib/mysql")
+_SYSTEM = ("/etc", "/usr", "/var", "/boot", "/home", "/root", "/run", "/tmp", "/var/lib")
 _MOVED = re.compile(r"; move it to `([^`]+)`")
 _RENAMED = re.compile(r"(\S+):[^:\s]+: .*; rename it to `([^`]+)`")
 
@@ -44,6 +44,15 @@ def of_pillar(defaults: Document, os_family: Document, release: str, pillar: Any
     empty = tuple(f"hadb:{key}:" for key, value in pillar.items() if value is None)
     wiped = ". Its section is empty in the pillar, which also removes what another pillar file says"
     return [one + wiped if one.startswith(empty) and ": is missing" in one else one for one in faulty]
+
+
+def of_one_run(given: Any) -> list[str]:
+    """Return why what ``pillar=`` says below ``hadb`` cannot be passed on to the nodes."""
+    if redacted(given) == given:
+        return []
+    return [
+        "hadb: `pillar=` has a secret, which would stay in the job cache; write it into the pillar's file"
+    ]
 
 
 def faults(document: Document) -> list[str]:
@@ -73,6 +82,7 @@ def _unfit(document: Document) -> Iterator[str]:
     yield from network_faults.faults(document)
     yield from interfaces.faults(document)
     yield from corosync_wanted.timing_faults(document["corosync"])
+    yield from corosync_wanted.setting_faults(document)
     yield from _storage(document["storage"])
     yield from _paths(document)
     yield from _database(document["database"])
@@ -129,9 +139,13 @@ def _storage(storage: Mapping[str, Any]) -> Iterator[str]:
 
 def _paths(document: Document) -> Iterator[str]:
     mount, datadir = document["storage"]["filesystem"]["mount_point"], document["database"]["datadir"]
-    if PurePosixPath(mount) not in PurePosixPath(datadir).parents:
+    if not PurePosixPath(datadir).is_relative_to(mount):
         wrong = f"is {datadir}, which is not on the shared volume (hadb:storage:filesystem:mount_point is {mount})"
-        yield fault("hadb:database:datadir", wrong, f"datadir: {mount.rstrip('/')}/mysql")
+        yield fault(
+            "hadb:database:datadir",
+            wrong,
+            f"datadir: {mount}" + ("" if mount.endswith("/mysql") else "/mysql"),
+        )
     if mount in _SYSTEM:
         wrong = f"is {mount}, which belongs to the system"
         yield fault("hadb:storage:filesystem:mount_point", wrong, "mount_point: /dbmnt")

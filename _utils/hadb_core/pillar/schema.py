@@ -95,6 +95,40 @@ COROSYNC = record(
             "base64 of 128 to 4096 bytes",
         )
         | {"secret": True},
+        "quorum_device": record(
+            "A third vote, by `corosync-qnetd` on another machine.",
+            {
+                "address": text(
+                    "Its address or host name, as the nodes reach it.",
+                    r"^[A-Za-z0-9:][A-Za-z0-9.:_-]{0,252}$",
+                    "an address or a host name",
+                    "10.20.0.30",
+                ),
+                "minion": text(
+                    "Its minion id: hadb installs the daemon there and has the nodes' certificates signed. Left out: the site does.",
+                    r"^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$",
+                    "a minion id",
+                    "witness",
+                ),
+                "port": number("Its TCP port, where the site's own has another than 5403.", 1, 65535),
+                "tls": flag("false: the site's own daemon runs without TLS."),
+            },
+            ("address",),
+        ),
+        "settings": {
+            "type": "object",
+            "description": "Further settings of corosync.conf, by their path: `totem.netmtu`, `logging.to_logfile`.",
+            "names": r"^[a-z]+(\.[a-z_]+\[[\w.-]+\])?\.[a-z0-9_]+$",
+            "called": "a path such as totem.netmtu",
+            "example": {"totem.netmtu": 1400},
+            "additionalProperties": {
+                "type": ["string", "integer"],
+                "description": "Value; `yes` and `no` in quotes.",
+                "pattern": r"^[\w./:@+-]+$",
+                "meaning": "one word",
+                "example": 1400,
+            },
+        },
     },
 )
 
@@ -207,7 +241,7 @@ STORAGE = record(
         "filesystem": record(
             "The filesystem on the volume.",
             {
-                "type": choice("Filesystem.", "ext4"),
+                "type": choice("Filesystem.", "ext4", "xfs"),
                 "mount_point": path("Where Pacemaker mounts it.", "/dbmnt"),
                 "options": text(
                     "Mount options.",
@@ -356,6 +390,8 @@ _PACKAGES = (
     "database_mysql",
     "bond",
     "backup",
+    "xfs",
+    "quorum_device",
 )
 
 SCHEMA: Schema = {
@@ -375,6 +411,7 @@ SCHEMA: Schema = {
             "bootstrap_node": name(
                 "Where the once-only steps run at first; default: the first node by name.", "db1"
             ),
+            "saltenv": name("Salt environment of the formula; needed only where several have it.", "prod"),
             "heartbeat": HEARTBEAT,
             "corosync": COROSYNC,
             "storage": STORAGE,

@@ -18,6 +18,14 @@ from hadb_core.pillar.schema_kinds import (
 )
 
 _DATABASE_NAME = "letters, digits, _ and -"
+_VALUE: Schema = {
+    "type": ["string", "integer", "number", "boolean"],
+    "description": "Value.",
+    # The server ends a value at a #, and takes quotes and backslashes for its own.
+    "pattern": r"^[ !$%&(-\[\]-_a-~]*$",
+    "meaning": "a value on one line without quotes, # and backslashes",
+    "example": 1,
+}
 
 ACCOUNT = record(
     "A database account.",
@@ -34,6 +42,13 @@ ACCOUNT = record(
                 "host",
             ),
             minItems=1,
+        ),
+        "tls": flag("true: it logs in over TLS only (`REQUIRE SSL`). Left out: stays as it is."),
+        "plugin": choice(
+            "Authentication plugin. Left out: the server's usual one; an account that has ed25519 keeps it.",
+            "mysql_native_password",
+            "ed25519",
+            "caching_sha2_password",
         ),
         "grants": {
             "type": "object",
@@ -58,11 +73,45 @@ def _charset(description: str, example: str) -> Schema:
     return text(description, r"^[a-z0-9_]{2,40}$", f"a name such as {example}", example, "charset")
 
 
+def _pem(description: str, example: str) -> Schema:
+    return text(
+        description,
+        r"^(/[^\n]+|[\s\S]*-----BEGIN [\s\S]+)$",
+        "PEM text, or the path of a file on the nodes",
+        example,
+    )
+
+
+TLS = record(
+    "TLS for clients. Certificate, key and CA are PEM text, or the path of a file that both nodes have.",
+    {
+        "certificate": _pem(
+            "The server's certificate, followed by intermediate ones.", "/etc/ssl/db/cert.pem"
+        ),
+        "key": _pem("Its private key, without a passphrase.", "/etc/ssl/db/key.pem") | {"secret": True},
+        "ca": _pem("What clients trust.", "/etc/ssl/db/ca.pem"),
+        "names": listing(
+            "Host names or addresses by which clients connect; the certificate must have each. Default: the VIPs.",
+            text(
+                "A name.",
+                r"^[A-Za-z0-9:][A-Za-z0-9.:_-]{0,252}$",
+                "a host name or an address",
+                "db.example.org",
+            ),
+            minItems=1,
+        ),
+    },
+    ("certificate", "key", "ca"),
+)
+
 DATABASE = record(
     "The database server.",
     {
         "flavour": choice("Which server.", "mariadb", "mysql"),
-        "datadir": path("Data directory; must lie inside the mount point.", "/dbmnt/mysql"),
+        "datadir": path(
+            "Data directory: below the mount point, or the mount point itself, which allows no restore of the whole instance.",
+            "/dbmnt/mysql",
+        ),
         "bind_address": address(
             "Address the server listens on; 0.0.0.0 serves every VIP, '*' also those of IPv6.", "0.0.0.0"
         )
@@ -93,14 +142,13 @@ DATABASE = record(
             "reads": "settings",
             "example": {"innodb_buffer_pool_size": "8G"},
             "additionalProperties": {
-                "type": ["string", "integer", "number", "boolean", "null"],
-                "description": "Value.",
-                # The server ends a value at a #, and takes quotes and backslashes for its own.
-                "pattern": r"^[ !$%&(-\[\]-_a-~]*$",
-                "meaning": "a value on one line without quotes, # and backslashes",
-                "example": 1,
+                **_VALUE,
+                "type": [*_VALUE["type"], "null", "array"],
+                "description": "Value; a list for an option that repeats, such as `plugin_load_add`.",
+                "items": _VALUE,
             },
         },
+        "tls": TLS,
         "presets": listing("Ready-made databases and accounts.", choice("Preset.", "openstack_nova")),
         "databases": {
             "type": "object",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hadb_core.database import db_config
+from hadb_core.database import db_config, db_tls
 from hadb_core.pillar.server_settings import CHARSET, COLLATION, SIZES, bare, fits
 from hadb_core.pillar.wording import fault, line
 
@@ -21,6 +21,9 @@ def faults(database: Mapping[str, Any]) -> Iterator[str]:
             yield fault(
                 f"{_PATH}:{key}", f"is {value!r}, but the server knows no share of the memory", f"{key}: 8G"
             )
+    for key, value in settings.items() if "tls" in database else ():
+        if db_tls.SETTINGS.get(bare(key), value) != value:
+            yield f"{_PATH}:{key}: {db_tls.WHERE} sets this too; remove one of both"
     own = {bare(key): str(value) for key, value in settings.items()}
     yield from _collation(f"{_PATH}:collation-server", own.get(CHARSET), own.get(COLLATION))
     for name, options in database["databases"].items():

@@ -67,10 +67,16 @@ def error_bound(settings: Mapping[str, Any], transport: int) -> int:
     return transport + int(settings["fast_io_fail_tmo"]) + int(settings["polling_interval"]) + retry
 
 
-def left_out(nodes: Mapping[str, Node], wwids: Collection[str]) -> list[str]:
-    """Return the LUNs other than ``wwids`` that have a multipath map with something built on it, be it only a partition."""
+def others(nodes: Mapping[str, Node], wwids: Collection[str]) -> dict[str, Node]:
+    """Return the multipath maps of LUNs other than ``wwids``."""
     maps = {node.dm_uuid.removeprefix("mpath-"): node for node in nodes.values() if node.dm_uuid.startswith("mpath-")}
-    return sorted(wwid for wwid, node in maps.items() if wwid not in wwids and holders([node], nodes))
+    return {wwid: node for wwid, node in sorted(maps.items()) if wwid not in wwids}
+
+
+def left_out(nodes: Mapping[str, Node], wwids: Collection[str], luns: Sequence[Lun] = ()) -> list[str]:
+    """Return those of :func:`others` with something built on them, be it only a partition, or which ``luns`` shows as mounted."""
+    mounted = {lun["wwid"] for lun in luns if lun["mounts"]}
+    return [wwid for wwid, node in others(nodes, wwids).items() if wwid in mounted or holders([node], nodes)]
 
 
 def check_left_out(left_out: Sequence[str], luns: Sequence[Lun]) -> None:

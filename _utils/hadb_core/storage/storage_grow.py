@@ -17,7 +17,7 @@ from hadb_core.storage.storage_plan import Report, Wanted, chosen, known_vg
 from hadb_core.storage.storage_size import is_relative, to_bytes
 from hadb_core.storage.storage_volume import Volume
 
-RESIZE = {"ext4": ("resize2fs",)}
+RESIZE = {"ext4": ("resize2fs",), "xfs": ("xfs_growfs",)}
 """How each filesystem that hadb offers is grown while it is mounted."""
 
 Sizes = Mapping[str, Mapping[str, int]]
@@ -27,6 +27,14 @@ Sizes = Mapping[str, Mapping[str, int]]
 _BEHIND = 2**20
 _BLOCKS = re.compile(r"^Block count:\s+(\d+)$", re.MULTILINE)
 _BLOCK_SIZE = re.compile(r"^Block size:\s+(\d+)$", re.MULTILINE)
+_XFS_DATA = re.compile(r"^data\s+=\s+bsize=(\d+)\s+blocks=(\d+)", re.MULTILINE)
+
+
+def parse_xfs_size(text: str) -> int:
+    """Return the size in bytes of the filesystem that ``xfs_info`` told about."""
+    if not (data := _XFS_DATA.search(text)):
+        raise Unreadable("xfs_info", "there is no size of the data section in it", text[:200])
+    return int(data[1]) * int(data[2])
 
 
 def parse_ext4_size(text: str) -> int:

@@ -44,6 +44,11 @@ def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[dic
             "move them away: the volume hides them once it is mounted",
             warning=True,
         )
+    if facts.get("type") not in (None, "", wanted_type := document["storage"]["filesystem"]["type"]):
+        yield _reason(
+            f"the volume holds {facts['type']}, hadb:storage:filesystem:type is {wanted_type}: no node could mount it again",
+            f"write `type: {facts['type']}`, then `salt-run hadb.deploy`",
+        )
     for place in facts["space"]:
         yield from crowded(place, point)
     if facts["errors"]:
@@ -101,6 +106,12 @@ def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[d
             f"volume group {name} belongs to {owner}, which is no node of this cluster",
             "`salt-run hadb.verify` says how to take it back",
         )
+
+
+def mounted_type(mounts: str, point: str) -> str:
+    """Return the type of the filesystem that ``/proc/self/mounts`` has at a mount point, ``""`` where there is none."""
+    rows = (line.split() for line in reversed(mounts.splitlines()))
+    return next((row[2] for row in rows if row[1] == point), "")
 
 
 def link(point: str) -> str:

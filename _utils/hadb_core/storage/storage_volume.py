@@ -11,10 +11,25 @@ from hadb_core.plan import Plan, Step
 Volume = Mapping[str, Any]
 """``{vg, lv, exists, size, system_id, local, active, device, mounted_at, fs}`` (see ``halvm.volume``)."""
 
-MKFS = {"ext4": ("mkfs.ext4", "-q", "-e", "remount-ro")}
+MKFS = {"ext4": ("mkfs.ext4", "-q", "-e", "remount-ro"), "xfs": ("mkfs.xfs", "-q")}
 """How each filesystem that hadb offers is made."""
 
+PACKAGE_DATADIR = "/var/lib/mysql"
+"""Where the server's package makes an instance of its own on each node."""
+_SYSTEM_SCHEMAS = {"mysql", "performance_schema", "sys", "test", "lost+found", "#innodb_redo", "#innodb_temp"}
+
 CLUSTER_REMARK = "Pacemaker owns the volume, so nothing is done"
+
+
+def hidden(path: str, entries: Mapping[str, bool]) -> list[str]:
+    """Return what a mount would hide and somebody may miss: not the package's own instance, while that has no database.
+
+    entries
+        Each name in the directory, and whether it is a directory itself.
+    """
+    if path == PACKAGE_DATADIR and ("ibdata1" in entries or all(name.endswith(".flag") for name in entries)):
+        return sorted(name for name, is_directory in entries.items() if is_directory and name not in _SYSTEM_SCHEMAS)
+    return sorted(entries)
 
 
 def plan_mount_point(path: str, found: Mapping[str, Any]) -> Plan:

@@ -144,9 +144,10 @@ END
     [ "$failed" ] && [ "$failed" = "$succeeded" ] && [ "$failed_at" -le "$succeeded_at" ]
 }
 
-# shut_down FLAGS: whether the kernel has given up a filesystem that is mounted with these flags after an error; since
-# Linux 6.15 they say so beside a rw that lies, before it made it ro.
+# shut_down FLAGS DIRECTORY TYPE: whether the kernel has given up a filesystem that is mounted with these flags after an error; since
+# Linux 6.15 they say so beside a rw that lies, before it made it ro. XFS only fails each look.
 shut_down() {
+    [ "$3" != xfs ] || [ -e "$2/." ] || return 0
     case ",$1," in *,emergency_ro,* | *,shutdown,*) ;; *) false ;; esac
 }
 
@@ -157,7 +158,7 @@ read_only() {
         # Of two mounts on one directory the later one counts.
         case $1/ in "${at%/}"/*) [ ${#at} -lt ${#holder} ] || holder=$at flags=$given kind=$type ;; esac
     done <"$mounts"
-    shut_down "$flags" || case ",$flags," in *,ro,*) ;; *) false ;; esac
+    shut_down "$flags" "$holder" "$kind" || case ",$flags," in *,ro,*) ;; *) false ;; esac
 }
 
 # mapped VG [LV]: whether the kernel has this volume, or without LV any volume of the group, as a device.

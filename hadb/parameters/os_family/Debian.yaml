@@ -11,6 +11,8 @@ packages:
   database_mysql: [mysql-server, mysql-client]
   bond: [ifenslave]
   backup: [mariadb-backup]
+  xfs: [xfsprogs]
+  quorum_device: [corosync-qdevice]
 releases:
   '12':
     packages:

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from hadblab import ssh
 from hadblab.rundir import RunDir, write_json
-from hadblab.seed_salt import FORMULA, PILLAR
+from hadblab.seed_salt import FORMULA, WRITE_PILLAR
 from hadblab.topology import Topology
 
 CHECKOUT = Path(os.environ.get("HADB_LAB_FORMULA") or Path(__file__).resolve().parents[3])
@@ -86,7 +86,7 @@ def _push(
         progress("formula pushed to the master")
     if "pillar" in changed:
         data = pillar.read_bytes() if pillar.exists() else _NO_PILLAR
-        ssh.send(run, master, data, "install", "-m", "0600", "/dev/stdin", f"{PILLAR}/hadb.sls")
+        ssh.send(run, master, data, *WRITE_PILLAR)
         progress(f"pillar {pillar if pillar.exists() else '(empty)'} pushed to the master")
     if "modules" in changed:
         ssh.call(run, master, "salt-run", "saltutil.sync_all", timeout=_SYNC_SECONDS)

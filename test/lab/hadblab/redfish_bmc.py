@@ -103,7 +103,7 @@ def _turn(switch: Sequence[str], *words: str) -> str:
     return done.stdout.strip()
 
 
-def _accounts() -> flask.typing.ResponseReturnValue | None:
+def _accounts() -> Any:
     """Answer what the emulator lacks: each account reads its own entry (DSP0268, ManagerAccount), and one may do no more."""
     request = flask.request
     user = request.authorization.username if request.authorization else ""

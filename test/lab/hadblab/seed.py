@@ -29,7 +29,7 @@ def contents(topology: Topology, node: Node) -> Files:
         files |= seed_iscsi.target_files(topology)
     else:
         files |= seed_salt.master_files(topology)
-    return files | {FIRST_BOOT: File(_first_boot(units), 0o755)}
+    return files | {FIRST_BOOT: File(_first_boot(units) + (seed_salt.MAKE_USER if node.role == "master" else ""), 0o755)}
 
 
 def pack(files: Files) -> bytes:

@@ -9,6 +9,11 @@ from hadblab.topology import Node, Topology
 
 FORMULA = "/srv/formula"
 PILLAR = "/srv/pillar"
+# The master's, as Salt's packages have it.
+USER = "salt"
+MAKE_USER = f"getent passwd {USER} || useradd --system --home-dir /opt/saltstack/salt {USER}\nchown {USER}: {PILLAR}/hadb.sls\n"
+WRITE_PILLAR = ("install", "-m", "0600", "-o", USER, "-g", USER, "/dev/stdin", f"{PILLAR}/hadb.sls")
+"""What replaces the pillar by its standard input."""
 # Connections through a node that lost its power must be noticed soon.
 _KEEPALIVE = {"tcp_keepalive": True, "tcp_keepalive_idle": 5, "tcp_keepalive_cnt": 3, "tcp_keepalive_intvl": 2}
 
@@ -38,6 +43,7 @@ def minion_files(topology: Topology, node: Node) -> Files:
 def master_files(topology: Topology) -> Files:
     """Return the master's configuration and an assignment of the pillar to every database node."""
     settings = {
+        "user": USER,
         "auto_accept": True,
         "worker_threads": 3,
         # Kernels without hardware support answer late, above all while both are busy.

@@ -13,7 +13,20 @@ from scenario.stage import WHOLE_SECONDS
 from scenario.wait import until
 
 _HERE = Path(__file__).parent
-KINDS = ("appendix", "pcs")
+PASSWORD = "lab-only-other"  # noqa: S105 - of the plain pair's further accounts
+_USUAL = {
+    "RECOMMENDED": "--no-install-recommends", "TYPE": "ext4", "MOUNT": "/dbmnt", "DATADIR": "/dbmnt/mysql", "ACCOUNTS": "",
+    "TOKEN": "3000", "FIRST": "10.20.0.11", "SECOND": "10.20.0.12",
+}  # fmt: skip
+_PLAIN = {
+    "RECOMMENDED": "--install-recommends", "TYPE": "xfs", "MOUNT": "/var/lib/mysql", "DATADIR": "/var/lib/mysql",
+    "TOKEN": "10000", "FIRST": "db1", "SECOND": "db2",
+    # The lab's nodes know the master as `salt`.
+    "ACCOUNTS": f"""CREATE USER keystone@salt IDENTIFIED BY '{PASSWORD}';
+GRANT SELECT ON nova.* TO keystone@salt;
+CREATE USER neutron@'10.20.0.%' IDENTIFIED BY '{PASSWORD}' REQUIRE SSL;""",
+}  # fmt: skip
+KINDS = {"appendix": _USUAL, "pcs": _USUAL, "plain": _PLAIN}
 _INSTALL_SECONDS = 400.0
 _PROPERTIES = "property stonith-enabled=true\nrsc_defaults resource-stickiness=1000\n"
 
@@ -24,14 +37,16 @@ def build(lab: Lab, kind: str) -> None:
     lab
         With the pillar that the pair would have; only addresses and passwords are taken from it.
     kind
-        One of :data:`KINDS`: the specification's appendix with today's agents, or as ``pcs`` users build them.
+        One of :data:`KINDS`: the specification's appendix with today's agents, as ``pcs`` users build them, or with
+        the package's own data directory on XFS, host names, TLS grants and a second service.
     """
     first, wwid = lab.nodes[0], lab.pillar["storage"]["luns"][0]["wwid"]
     agents = "fence-agents-ipmilan" if "debian13" in str(lab.run.record.read_text()) else "fence-agents"
-    of_each(lab.nodes, lambda node: _script(lab, node, "packages", WWID=wwid, FENCING=agents))
+    chosen = KINDS[kind]
+    of_each(lab.nodes, lambda node: _script(lab, node, "packages", WWID=wwid, FENCING=agents, **chosen))
     password = lab.pillar["database"]["accounts"]["nova"]["password"]
-    key = _script(lab, first, "volume", WWID=wwid, PASSWORD=password).splitlines()[-1]
-    of_each(lab.nodes, lambda node: _script(lab, node, "cluster", KEY=key))
+    key = _script(lab, first, "volume", WWID=wwid, PASSWORD=password, **chosen).splitlines()[-1]
+    of_each(lab.nodes, lambda node: _script(lab, node, "cluster", KEY=key, **chosen))
     until(
         lambda: len(_online(lab, first)) == len(lab.nodes), WHOLE_SECONDS, "the nodes do not find each other"
     )

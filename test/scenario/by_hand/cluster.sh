@@ -8,19 +8,20 @@ totem {
     cluster_name: cloud
     crypto_cipher: aes256
     crypto_hash: sha1
+    token: $TOKEN
 }
 nodelist {
     node {
         name: db1
         nodeid: 1
         ring0_addr: 172.16.1.1
-        ring1_addr: 10.20.0.11
+        ring1_addr: $FIRST
     }
     node {
         name: db2
         nodeid: 2
         ring0_addr: 172.16.1.2
-        ring1_addr: 10.20.0.12
+        ring1_addr: $SECOND
     }
 }
 quorum {

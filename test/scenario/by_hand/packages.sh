@@ -2,7 +2,8 @@
 set -eu
 export DEBIAN_FRONTEND=noninteractive
 apt-get install -qq -y --no-install-recommends lvm2 multipath-tools pacemaker corosync crmsh pacemaker-cli-utils resource-agents \
-    $FENCING ipmitool mariadb-server mariadb-client >/dev/null
+    $FENCING ipmitool xfsprogs >/dev/null
+apt-get install -qq -y $RECOMMENDED mariadb-server mariadb-client >/dev/null
 systemctl disable --now mariadb pacemaker corosync 2>/dev/null
 cat >/etc/multipath.conf <<EOF
 defaults {
@@ -17,7 +18,7 @@ global {
 EOF
 cat >/etc/mysql/mariadb.conf.d/60-site.cnf <<EOF
 [mysqld]
-datadir = /dbmnt/mysql
+datadir = $DATADIR
 bind-address = 0.0.0.0
 EOF
 systemctl restart multipathd
@@ -27,4 +28,4 @@ for _ in $(seq 60); do
     sleep 1
 done
 udevadm settle
-mkdir -p /dbmnt
+mkdir -p $MOUNT

@@ -11,6 +11,7 @@ from scenario.formula import digest
 from scenario.formula.interrupt import wait_minions
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import changed, failed, minions, orchestration
+from scenario.functions.function_call import SPARE
 from scenario.lab import ORCHESTRATION_SECONDS, document
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage
@@ -155,6 +156,21 @@ def begin_anew(stage: Stage) -> None:
     _orchestrated(stage)
 
 
+def mount_another_lun(stage: Stage) -> None:
+    """Another LUN is mounted straight from its map, which the next multipath.conf would drop: it is named, and keeps its map."""
+    lab, node, sls = stage.lab, stage.passive, "hadb.storage.multipath"
+    device = f"/dev/mapper/{SPARE}"
+    with saying(lab, {"hadb:storage:multipath:extra_wwids": [SPARE]}):
+        assert not failed(lab.sls(node, sls))
+        until(lambda: not lab.ask(node, f"multipath {SPARE}; test -b {device}", check=False).returncode, FAILOVER, "the LUN gets no map")
+    lab.ask(node, f"mkfs.ext4 -qF {device} 16M && mount {device} /mnt")
+    try:
+        assert f"this host uses {SPARE} through multipath" in str(failed(lab.sls(node, sls)))
+    finally:
+        lab.ask(node, f"umount /mnt && wipefs -qa {device}")
+    assert not failed(lab.sls(node, sls))
+
+
 def _orchestrated(stage: Stage, *words: str) -> None:
     """Run the orchestration, which succeeds."""
     done = stage.lab.orchestrate(*words)
@@ -199,6 +215,7 @@ def _condition(stage: Stage) -> set[str]:
 SCENARIOS = (
     Scenario("pillar changed", change_pillar, cases=("M3", "M4")),
     Scenario("formula applied from two terminals", run_from_two_terminals, cases=("M4",)),
+    Scenario("another lun mounted from its map", mount_another_lun),
     Scenario("formula interrupted", interrupt, cases=("M5",)),
     Scenario("power lost right after a run", lose_power_after_a_run, fenced=("passive",), cases=("A2", "M5")),
     Scenario("passwords changed by the pillar", change_secrets, cases=("M7",)),

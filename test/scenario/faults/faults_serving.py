@@ -23,13 +23,14 @@ mariadb nova -e 'BEGIN; SELECT * FROM hadb_race;
 system mariadb nova -e "UPDATE hadb_race SET b = 1"
 UPDATE hadb_race SET a = 1; COMMIT; DROP TABLE hadb_race'"""
 
-_SORT = """CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400)) SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
-ALTER TABLE hadb_sort ADD INDEX (text); DROP TABLE hadb_sort"""
+_SORT = """mariadb nova --execute "CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400)) SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
+ALTER TABLE hadb_sort ADD INDEX (text); DROP TABLE hadb_sort"
+"""
 
 
 def update_concurrently(stage: Stage) -> None:
     """Two clients change different columns of one row, as nova-conductor's workers do."""
-    stage.lab.ask(stage.active, _RACE)
+    _succeeds(stage, _RACE)
 
 
 def block_commits(stage: Stage) -> None:
@@ -98,9 +99,14 @@ def sort_on_disk(stage: Stage) -> None:
     lab = stage.lab
     lab.ask(stage.active, "if mountpoint -q /tmp; then mount -o remount,size=8M /tmp; fi")
     try:
-        lab.ask(stage.active, f'mariadb nova --execute "{_SORT}"', timeout=FAILOVER)
+        _succeeds(stage, _SORT)
     finally:
         lab.ask(stage.active, "if mountpoint -q /tmp; then mount -o remount,size=50% /tmp; fi")
+
+
+def _succeeds(stage: Stage, script: str) -> None:
+    done = stage.lab.ask(stage.active, script, check=False, timeout=FAILOVER)
+    assert not done.returncode, done.stderr
 
 
 def _pages(stage: Stage, node: str) -> int:

@@ -13,7 +13,7 @@ from typing import Any
 import yaml
 
 from hadblab import ssh
-from hadblab.seed_salt import PILLAR as PILLAR_ON_MASTER
+from hadblab.seed_salt import WRITE_PILLAR
 from scenario.lab import Lab
 from scenario.wait import until
 
@@ -52,7 +52,7 @@ def text(more: More, lab_says: str) -> str:
 def send(lab: Lab, more: More) -> None:
     """Let the master's pillar say more than the lab's, or nothing more; minions get it with their next run of states."""
     data = text(more, lab.file.read_text(encoding="utf-8")).encode()
-    ssh.send(lab.run, "salt", data, "install", "-m", "0600", "/dev/stdin", f"{PILLAR_ON_MASTER}/hadb.sls")
+    ssh.send(lab.run, "salt", data, *WRITE_PILLAR)
 
 
 @contextmanager

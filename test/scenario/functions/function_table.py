@@ -27,12 +27,16 @@ BY_THE_RUNNER = (
     "hadb_master.facts",
     "hadb_master.older",
     "hadb_master.prepare",
+    "hadb.this_run",
+    "hadb.release",
 )
 
-# What no healthy cluster needs, by test_adopt.py, test_backup.py and test_growth.py.
+# What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py and test_sites.py.
 BY_OTHER_TESTS = (
     "dbbackup.follow", "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
-    "pacemaker.adoption_begun", "pacemaker.adopted", "pacemaker.begin_adoption",
+    "pacemaker.adoption_begun", "pacemaker.adopted", "pacemaker.begin_adoption", "hadb.adoption", "hadb.adoptable",
+    "dbliving.server", "dbliving.adoption", "dbtrial.variables", "dbtls.status", "dbtls.install", "dbtls.reload", "dbtls.present",
+    "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
 )  # fmt: skip
 
 # On each node, by `state.apply hadb` and by the steps of `hadb.orch`; and on the master, by `hadb.orch` itself.

@@ -11,7 +11,7 @@ from typing import Any
 
 from hadblab import ssh
 from hadblab.image_salt import PREFIX
-from hadblab.seed_salt import PILLAR
+from hadblab.seed_salt import PILLAR, USER
 from scenario.lab import Lab
 from scenario.secrets import canaries, leak_probe
 from scenario.secrets.canaries import AUTHKEY, CONTROL, STORED, Canary
@@ -127,7 +127,7 @@ def places_on_node(pillar: Mapping[str, Any], datadir: str, *, active: bool) -> 
 
 def places_on_master() -> list[Place]:
     """Return where the master may, and must, hold secrets: the pillar itself, and Salt's own cache of it (3008, 3006)."""
-    private = Access(0o600, "root", "root")
+    private = Access(0o600, USER, USER)
     caches = ("/var/cache/salt/master/pillar/*.p", "/var/cache/salt/master/minions/*/data.p")
     return [Place(f"{PILLAR}/hadb.sls", "hadb:*:password", private),
             *(Place(path, "hadb:*:password", private, needed=False) for path in caches)]  # fmt: skip

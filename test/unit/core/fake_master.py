@@ -36,6 +36,7 @@ class FakeMaster:
             "saltutil.cmd": self.cmd,
             "hadb.document": lambda: self.settings,
             "hadb.faults": lambda: self.faults,
+            "hadb.this_run": dict,
             "hadb.version": lambda code: self.own,
         }
         self.module = load("_modules/hadb_master.py", salt=self.salt, opts={"__role": "master"})

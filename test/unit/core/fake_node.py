@@ -36,7 +36,7 @@ class Node:
         }
         self.functions = {
             "cmd.run_all": self.run_all,
-            "cp.get_file_str": lambda url: files.get(url.removeprefix("salt://"), False),
+            "cp.get_file_str": lambda url, saltenv: files.get(url.removeprefix("salt://"), False),
             "cp.envs": lambda: ["base", "prod"],
             "cp.list_master": lambda env, prefix: [prefix] if env == "prod" else [],
             "pacemaker.status": lambda: BLANK,

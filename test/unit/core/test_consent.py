@@ -4,7 +4,7 @@ import inspect
 
 import pytest
 import salt.utils.args
-from fake_master import both, healthy
+from fake_master import GOOD, both, healthy
 
 import hadb_clusters
 import hadb_watch
@@ -34,8 +34,11 @@ ACTS = {
 READS = {
     "corosync.pending": {"changes": {}, "version": "3.1.9"},
     "corosync.minion_public_key": "key",
+    "hadb.version": GOOD,
+    "pacemaker.adoption": {"goes": ["group g"], "under_way": False, "remarks": []},
+    "hadb.adoption": {"refused": [], "changed": [], "kept": ["mount /dbmnt: xfs"]},
 }
-ONLY_READS = ("hadb.", "dbinstance.pending", "pacemaker.adoption", "dbbackup.catalog")
+ONLY_READS = ("hadb.", "dbinstance.pending", "dbbackup.catalog")
 
 
 class Changed(BaseException):

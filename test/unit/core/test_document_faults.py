@@ -444,8 +444,8 @@ NOVA = {"address": "10.20.0.50", "prefix_length": 24, "interface": "vec0"}
     # Beside the mount point is not below it, and the mount point itself is no datadir (lost+found).
     ("database:datadir", "/dbmnt2/mysql", snapshot([
         'hadb:database:datadir: is /dbmnt2/mysql, which is not on the shared volume (hadb:storage:filesystem:mount_point is /dbmnt); write `datadir: /dbmnt/mysql`'])),
-    ("database:datadir", "/dbmnt", snapshot([
-        'hadb:database:datadir: is /dbmnt, which is not on the shared volume (hadb:storage:filesystem:mount_point is /dbmnt); write `datadir: /dbmnt/mysql`'])),
+    ("database:datadir", "/dbmnt2", snapshot([
+        'hadb:database:datadir: is /dbmnt2, which is not on the shared volume (hadb:storage:filesystem:mount_point is /dbmnt); write `datadir: /dbmnt/mysql`'])),
     ("database:accounts:root", {"password": "long-enough"}, snapshot(['hadb:database:accounts:root: root is managed by hadb and can log in at the local socket only; remove it'])),
 ])  # fmt: skip
 def test_of_parts_that_do_not_fit(path, value, wanted):

@@ -12,11 +12,13 @@ import hadb_watch
 from support import load
 
 GOES = {"goes": ["group g_mysql"], "under_way": False, "refused": "", "remarks": []}
+FATES = {"refused": [], "changed": ["server sync_binlog: 0 -> 1"], "kept": ["mount /dbmnt: xfs"]}
 
 
 @pytest.fixture
 def nodes(monkeypatch: pytest.MonkeyPatch) -> FakeMaster:
-    return healthy(monkeypatch, pacemaker_adoption={"db1": dict(GOES)}, **synced())
+    told = {"db1": FATES, "db2": {**FATES, "kept": []}}
+    return healthy(monkeypatch, pacemaker_adoption={"db1": dict(GOES)}, hadb_adoption=told, **synced())
 
 
 def runner(nodes: FakeMaster, **called: Any) -> Any:
@@ -36,12 +38,13 @@ def test_without_a_pillar_the_pair_writes_its_own(nodes: FakeMaster) -> None:
 def test_without_leave_it_only_says_what_would_go(nodes: FakeMaster) -> None:
     told = runner(nodes).adopt("db1", "db2")
     assert told["goes"] == ["group g_mysql"] and "nobody would take over" in told["costs"][0]
+    assert {fate: told[fate] for fate in FATES} == FATES
 
 
 def test_a_refusal_is_told_before_anything_is_done(nodes: FakeMaster) -> None:
-    nodes.answers["pacemaker_adoption"] = {"db1": {**GOES, "refused": "mail is in g_mysql"}}
-    told = runner(nodes).adopt("db1", "db2")
-    assert "mail is in g_mysql" in str(told)
+    nodes.answers["hadb_adoption"]["db2"]["refused"] = ["mail is in g_mysql"]
+    told = runner(nodes).adopt("db1", "db2", yes=True)
+    assert (told["refused"], told["retcode"]) == (["mail is in g_mysql"], 1)
 
 
 @pytest.mark.parametrize(

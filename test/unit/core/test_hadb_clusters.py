@@ -93,7 +93,7 @@ def test_all_clusters_are_known_by_what_their_minions_were_given(pillars: dict[s
 
 
 def test_on_the_master_the_pillar_of_the_named_cluster_counts(pillars: dict[str, Any]) -> None:
-    def content(url: str) -> Any:
+    def content(url: str, _saltenv: str) -> Any:
         path = documents.ROOT / url.removeprefix("salt://")
         return path.read_text() if path.exists() else False
 

@@ -44,7 +44,7 @@ def test_a_valid_pillar_has_no_fault_and_a_broken_one_all_of_them(node):
 def test_the_formula_s_files_are_read_once_in_a_run_and_the_pillar_each_time(node, monkeypatch):
     read = node.functions["cp.get_file_str"]
     asked, now = [], [0.0]
-    node.functions["cp.get_file_str"] = lambda url: asked.append(url) or read(url)
+    node.functions["cp.get_file_str"] = lambda url, saltenv: asked.append(url) or read(url, saltenv)
     monkeypatch.setattr(node.module.time, "monotonic", lambda: now[0])
     before = node.module.document()
     node.module.__pillar__ = {}
@@ -56,11 +56,13 @@ def test_the_formula_s_files_are_read_once_in_a_run_and_the_pillar_each_time(nod
 
 
 def test_a_formula_that_cannot_be_read_is_told_with_where_it_is(node):
-    node.functions["cp.get_file_str"] = lambda url: False
+    node.functions["cp.get_file_str"] = lambda url, saltenv: False
+    node.functions["cp.envs"] = lambda: ["base", "dev", "prod"]
+    node.functions["cp.list_master"] = lambda env, prefix: [prefix] if env != "base" else []
     with refused(
         Refused,
         snapshot(
-            "the hadb formula is in Salt's environment 'prod', not in 'base'. What to do: add its folder to file_roots:base on the master"
+            "the hadb formula is in the Salt environments dev, prod, not in 'base'. What to do: write `saltenv: prod` under hadb in the pillar"
         ),
     ):
         node.module.document()
@@ -86,7 +88,7 @@ def test_a_master_may_be_of_any_system_and_a_node_may_not(node):
     node.module.__grains__["os_family"] = "RedHat"
     with refused(Refused, snapshot("hadb runs on Debian and its family; this node runs RedHat")):
         node.module.document()
-    node.module.__opts__ = {"__role": "master"}
+    node.module.__opts__ = {"__role": "master", "hadb_runner": True}
     assert node.module.document()["packages"]["base"] and node.module.faults() == []
 
 

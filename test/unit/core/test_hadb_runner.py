@@ -112,7 +112,7 @@ class Master:
         return type("Pillar", (), {"compile_pillar": lambda pillar: self.pillar})()
 
     def _minion_mods(self, opts: dict[str, Any]) -> dict[str, Any]:
-        def content(url: str) -> Any:
+        def content(url: str, _saltenv: str) -> Any:
             path = documents.ROOT / url.removeprefix("salt://")
             return path.read_text() if path.exists() else False
 
@@ -123,7 +123,9 @@ class Master:
             pillar=opts["pillar"],
             grains=opts["grains"],
         )
-        self.nodes.salt.update({"hadb.document": module.document, "hadb.faults": module.faults})
+        self.nodes.salt.update(
+            {"hadb.document": module.document, "hadb.faults": module.faults, "hadb.this_run": module.this_run}
+        )
         return self.nodes.salt
 
     @property
@@ -169,7 +171,13 @@ def test_a_deployment_is_shown_as_it_happens_and_summed_up(master, capsys):
 def test_the_bus_is_listened_to_before_the_job_can_say_anything_and_all_is_closed(master):
     master.events = [end({"data": {"salt_master": states(first=True)}})]
     master.runner.deploy()
-    assert master.order == ["bus opened", "job started", "bus closed", "RunnerClient closed"]
+    assert master.order == [
+        "MasterMinion closed",
+        "bus opened",
+        "job started",
+        "bus closed",
+        "RunnerClient closed",
+    ]
 
 
 @pytest.mark.parametrize("test", [True, False])

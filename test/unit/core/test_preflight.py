@@ -201,7 +201,7 @@ def test_of_a_name_and_a_pillar():
     assert of_db2({"hostname": "db2.example.org", "digest": "0123"}) == snapshot(
         [
             "db2, name: expected host name db2; found db2.example.org. What to do: the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
-            "db2, pillar: expected the pillar that the master has (fingerprint f8dca95ba3795348); found 0123. What to do: give both nodes and the master ('*_master' in top.sls) the same hadb pillar, then `salt '*' saltutil.refresh_pillar`",
+            "db2, pillar: expected the pillar that the master has (fingerprint f8dca95ba3795348); found 0123. What to do: give both nodes and the master ('*_master' in top.sls) the same hadb pillar, then `salt '*' saltutil.refresh_pillar`; with `pillar_cache` first `salt-run pillar.clear_pillar_cache`",
         ]
     )
 

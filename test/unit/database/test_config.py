@@ -267,7 +267,7 @@ def test_each_fault_of_a_setting_is_told() -> None:
     assert [fault for key, value in wrong for fault in db_config.faults({key: value})] == snapshot(
         [
             "hadb:database:settings:a b: 'a b' cannot be the name of a setting; check the spelling",
-            "hadb:database:settings:x: write one value on one line",
+            "hadb:database:settings:x: is a list, but the server takes only the last one of these; write one value",
             "hadb:database:settings:x: write one value on one line",
             "hadb:database:settings:x: write one value on one line",
             "hadb:database:settings:x: write one value on one line",

@@ -102,12 +102,10 @@ def test_refuses_an_instance_of_another_owner() -> None:
         _plan(MARIADB, uid=107)
 
 
-@pytest.mark.parametrize(
-    "datadir", ["/dbmnt", "/dbmnt/", "/dbmnt/../var/lib/mysql", "/dbmntx/mysql", "mysql", "/"]
-)
+@pytest.mark.parametrize("datadir", ["/dbmnt/../var/lib/mysql", "/dbmntx/mysql", "mysql", "/"])
 def test_refuses_a_data_directory_that_is_not_below_the_mount_point(datadir: str) -> None:
     assert db_datadir.faults(datadir, "/dbmnt")
-    with pytest.raises(Refused, match="below the mount point"):
+    with pytest.raises(Refused, match="or a directory below it"):
         _plan(Place(True, None), datadir=datadir)
 
 
@@ -193,8 +191,8 @@ def test_an_instance_of_any_owner_is_taken_while_there_is_no_account_yet() -> No
         (MARIADB_TOLD, {"uid": 0},
          snapshot("/dbmnt/mysql belongs to uid 3306, the database account has uid 0. What to do: set hadb:database:user:uid to the owner's id, or "
          "chown it while no server runs")),
-        (MARIADB_TOLD, {"datadir": "/dbmnt"},
-         snapshot("hadb:database:datadir (/dbmnt) must be a directory below the mount point /dbmnt, not the mount point itself (lost+found is there)")),
+        (MARIADB_TOLD, {"datadir": "/dbmnt2"},
+         snapshot('hadb:database:datadir (/dbmnt2) must be the mount point /dbmnt, or a directory below it')),
     ],
 )  # fmt: skip
 def test_why_no_instance_is_made_is_told(place: Place, changed: dict[str, Any], words: str) -> None:

@@ -235,7 +235,7 @@ def test_the_query_for_grants_asks_for_the_columns_of_each_table(flavour: str) -
         "SELECT JSON_OBJECT('kind', 'grant', 'name', User, 'host', Host, 'database', '*', 'rights', "
         "JSON_OBJECT('Super_priv', `Super_priv` = 'Y')) FROM mysql.user;\n"
     )
-    assert said.count(";\n") == {"mariadb": 8, "mysql": 5}[flavour] and said.index("SCHEMATA") < said.index(
+    assert said.count(";\n") == {"mariadb": 9, "mysql": 5}[flavour] and said.index("SCHEMATA") < said.index(
         "'account'"
     ) < said.index("'grant'")
     assert ("mysql.global_priv" in said) is (flavour == "mariadb")

@@ -122,7 +122,7 @@ def salt(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     monkeypatch.setattr(db_client, "which", lambda names: names[0])
     return {
         "cmd.run_all": lambda argv, **_: {"retcode": 0, "stdout": HERE, "stderr": ""},
-        "dbnode.identities": lambda: {"users": {"mysql": (1, 1)}, "groups": {"mysql": 1}},
+        "dbnode.identities": lambda _wanted: {"users": {"mysql": (1, 1)}, "groups": {"mysql": 1}},
         "dbnode.apparmor_facts": lambda flavour: {"enabled": True, "profiles": {}, "local": ""},
         "dbtrial.faults": lambda *_, **__: [],
         "dbinstance.reachable": lambda *_, **__: {"ok": False},
@@ -136,7 +136,7 @@ def test_a_node_on_which_all_is_well_is_fit(tmp_path: Path, salt: dict[str, Any]
 
 def test_every_reason_is_told_at_once(tmp_path: Path, salt: dict[str, Any]) -> None:
     (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    salt["dbnode.identities"] = lambda: {"users": {"mysql": (7, 7)}, "groups": {}}
+    salt["dbnode.identities"] = lambda _wanted: {"users": {"mysql": (7, 7)}, "groups": {}}
     salt["dbtrial.faults"] = lambda *_, **__: ["hadb:database:settings:x: unknown"]
     salt["dbinstance.reachable"] = lambda *_, **__: {
         "ok": True,
@@ -153,7 +153,7 @@ def test_every_reason_is_told_at_once(tmp_path: Path, salt: dict[str, Any]) -> N
         ]
     )
     (tmp_path / "my.cnf").unlink()
-    salt["dbnode.identities"] = lambda: {"users": {}, "groups": {}}
+    salt["dbnode.identities"] = lambda _wanted: {"users": {}, "groups": {}}
     found = [
         reason["found"].replace(str(tmp_path), "") for reason in unfit(_document(tmp_path, flavour="mysql"))
     ]
@@ -244,7 +244,7 @@ def test_the_end_of_a_certificate_is_read(tmp_path: Path, salt: dict[str, Any]) 
 
 def test_without_its_account_the_server_is_not_asked(tmp_path: Path, salt: dict[str, Any]) -> None:
     (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    salt["dbnode.identities"] = lambda: {"users": {"other": (1, 1)}, "groups": {"mysql": 1}}
+    salt["dbnode.identities"] = lambda _wanted: {"users": {"other": (1, 1)}, "groups": {"mysql": 1}}
     del salt["dbtrial.faults"]
     (reason,) = load("_modules/dbnode_unfit.py", salt=salt).unfit(_document(tmp_path))
     assert reason["found"] == "uid 1 belongs to user other"

@@ -239,7 +239,7 @@ def test_the_account_of_the_server_is_made_once(test: bool) -> None:
     users: dict[str, Any] = {"root": (0, 0)}
     groups = {"root": 0}
     salt = {
-        "dbnode.identities": lambda: {"users": users, "groups": groups},
+        "dbnode.identities": lambda _wanted: {"users": users, "groups": groups},
         "dbnode.group_add": lambda name, gid: groups.update({name: gid}),
         "dbnode.user_add": lambda name, uid, gid, home: users.update({name: (uid, gid)}),
     }

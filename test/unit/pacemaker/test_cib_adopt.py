@@ -10,7 +10,7 @@ from cib_document import document
 from test_cib_conflicts import resource, site
 
 from hadb_core.pacemaker import cib_merge
-from hadb_core.pacemaker.cib_adopt import predecessor
+from hadb_core.pacemaker.cib_adopt import named, predecessor
 from hadb_core.pacemaker.cib_wanted import wanted
 
 BY_HAND = Path(__file__).parent / "fixtures/cib-by-hand-3.0.0.xml"
@@ -23,7 +23,7 @@ def test_everything_that_serves_the_database_goes_and_constraints_go_first() -> 
         "location loc-ipmilan-db1", "location loc-ipmilan-db2",
         "primitive ipmilan-db1-p", "primitive ipmilan-db2-p", "group lvm-fs-ip-mysql-g",
     ]  # fmt: skip
-    assert (old.strangers, old.unbound) == ({}, {})
+    assert (old.strangers, old.rebound) == ({}, ())
 
 
 def test_a_server_that_systemd_starts_goes_with_its_group_as_pcs_users_have_it() -> None:
@@ -41,7 +41,8 @@ def test_what_does_something_else_is_named_and_what_was_bound_to_the_database_to
         ET.fromstring('<rsc_colocation id="with" rsc="exporter" with-rsc="database" score="INFINITY"/>')
     )
     old = predecessor(root, wanted(document()))
-    assert (old.strangers, old.unbound) == ({"mail": "database"}, {"exporter": "with"})
+    assert old.strangers == {"mail": "database"}
+    assert [list(named(one)) for one in old.rebound] == [["exporter", "db"]]
     assert old.labels == ["colocation with", "group database"]
 
 
@@ -75,7 +76,7 @@ def test_nothing_that_stays_names_what_has_gone() -> None:
     )
     old = predecessor(root, wanted(document()))
     assert [item.get("id") for item in old.objects] == ["after", "both", "fs", "ours"]
-    assert old.unbound == {"exporter": "after"}
+    assert [list(named(one)) for one in old.rebound] == [["db-fs", "exporter"]]
 
 
 @pytest.mark.parametrize("version", ["2.1.5", "3.0.0", "3.0.3"])

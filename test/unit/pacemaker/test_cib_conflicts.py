@@ -38,9 +38,9 @@ def test_the_resource_that_has_the_volume_and_the_address_is_named() -> None:
     with refused(
         Refused,
         snapshot("""\
-the address 10.20.0.50 (hadb:vips:nova:address) belongs to the cluster resource p_ip, which is not hadb's: two nodes could use it at once. What to do: choose another address, or remove the old resource: `crm resource stop g_mysql`, then `crm configure delete g_mysql`
-the device /dev/db-vg/db-vol (hadb:storage:lv) belongs to the cluster resource p_fs, which is not hadb's: two nodes could use it at once. What to do: choose another device, or remove the old resource: `crm resource stop g_mysql`, then `crm configure delete g_mysql`
-the mount point /dbmnt (hadb:storage:filesystem:mount_point) belongs to the cluster resource p_fs, which is not hadb's: two nodes could use it at once. What to do: choose another mount point, or remove the old resource: `crm resource stop g_mysql`, then `crm configure delete g_mysql`\
+the address 10.20.0.50 (hadb:vips:nova:address) belongs to the cluster resource p_ip, which is not hadb's: two nodes could use it at once. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another address
+the device /dev/db-vg/db-vol (hadb:storage:lv) belongs to the cluster resource p_fs, which is not hadb's: two nodes could use it at once. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another device
+the mount point /dbmnt (hadb:storage:filesystem:mount_point) belongs to the cluster resource p_fs, which is not hadb's: two nodes could use it at once. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another mount point\
 """),
     ):
         plan(site(f'<group id="g_mysql">{members}</group>'), wanted(captured()))

@@ -42,7 +42,7 @@ nodelist {
 
 def told(**changes: Any) -> dict[str, Any]:
     objects = {name: shown_all(facts) for name, facts in objects_of(cib_merge.parse(CIB)).items()}
-    options = {"datadir": "/somewhere", "socket": "/run/mysqld/mysqld.sock", "bind_address": "127.0.0.1", "sync_binlog": "0",
+    options = {"datadir": "/somewhere", "socket": "/run/mysqld/mysqld.sock", "bind_address": "10.20.0.50", "sync_binlog": "0",
                "lower_case_table_names": "1"}  # fmt: skip
     user = {"name": "mysql", "group": "mysql", "uid": 107, "gid": 115, "home": "/var/lib/mysql"}
     one = {
@@ -80,6 +80,7 @@ def test_a_living_pair_needs_only_its_passwords() -> None:
     assert pillar["heartbeat"] == {"interfaces": ["eth1", "eth0"], "manage": False}
     assert pillar["storage"]["luns"] == [WWID] and pillar["storage"]["vg"] == "db-vg"
     assert pillar["database"]["datadir"] == "/dbmnt/mysql", "the resource's word counts, not the file's"
+    assert pillar["database"]["bind_address"] == "10.20.0.50"
     assert pillar["database"]["user"]["uid"] == 107
     assert pillar["database"]["settings"] == {"lower_case_table_names": "1"}, "hadb says or refuses the rest"
     assert pillar["vips"] == {"nova": {"address": "10.20.0.50", "prefix_length": 24, "interface": "vec0"}}

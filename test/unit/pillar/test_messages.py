@@ -480,8 +480,7 @@ REFUSED = [
         "/var/lib/mysql",
         snapshot(
             [
-                "hadb:database:datadir: is /dbmnt/mysql, which is not on the shared volume (hadb:storage:filesystem:mount_point is /var/lib/mysql); write `datadir: /var/lib/mysql/mysql`",
-                "hadb:storage:filesystem:mount_point: is /var/lib/mysql, which belongs to the system; write `mount_point: /dbmnt`",
+                "hadb:database:datadir: is /dbmnt/mysql, which is not on the shared volume (hadb:storage:filesystem:mount_point is /var/lib/mysql); write `datadir: /var/lib/mysql`"
             ]
         ),
     ),
@@ -518,7 +517,7 @@ REFUSED = [
         "{server: [mariadb-server]}",
         snapshot(
             [
-                "hadb:packages:server: unknown key; remove it. Known here: backup, base, bond, cluster, database_mariadb, database_mysql, fencing, fencing_curl, fencing_redfish, reservations, storage"
+                "hadb:packages:server: unknown key; remove it. Known here: backup, base, bond, cluster, database_mariadb, database_mysql, fencing, fencing_curl, fencing_redfish, quorum_device, reservations, storage, xfs"
             ]
         ),
     ),

@@ -27,7 +27,8 @@ def test_every_package_has_the_name_that_the_system_gives_it(release: str) -> No
     if release in ("12", "13"):
         del wanted["database_mysql"]  # which Debian has in its unstable suite only
     else:
-        del wanted["fencing_curl"]  # which was not looked up in Ubuntu's lists
+        for group in ("fencing_curl", "xfs", "quorum_device"):
+            del wanted[group]  # which were not looked up in Ubuntu's lists
     assert set(chain(*wanted.values())) - set(KNOWN[release]) == set()
 
 

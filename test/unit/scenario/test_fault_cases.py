@@ -12,6 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 import scenario
+from scenario import sites
 from scenario.faults import scenarios
 from scenario.faults.fault_cases import CASES, TESTS, coverage, key_of, report, verdicts_of
 from scenario.faults.faults import RESOURCES
@@ -42,7 +43,8 @@ def test_make_test_plays_at_least_30_cases() -> None:
 
 
 def test_every_table_of_scenarios_is_played() -> None:
-    assert sorted(one.name for one in SCENARIOS) == sorted(one.name for module in MODULES for one in module.SCENARIOS)
+    played = (*SCENARIOS, *(one for site in sites.SITES for one in site.more))
+    assert sorted(one.name for one in played) == sorted(one.name for module in MODULES for one in module.SCENARIOS)
 
 
 def test_each_scenario_has_a_name_of_its_own() -> None:

@@ -272,3 +272,9 @@ def test_the_bound_until_errors_is_the_sum_of_all_waits():
     assert multipath_config.error_bound(
         {"polling_interval": 3, "no_path_retry": 4, "fast_io_fail_tmo": 50}, 1000
     ) == (1000 + 50 + 3 + 3 * 4)
+
+
+def test_a_lun_that_is_mounted_straight_from_its_map_is_in_use():
+    bare = {name: node for name, node in MOUNTED.items() if not node.dm_uuid.startswith(("part", "LVM-"))}
+    assert multipath_config.left_out(bare, [TWO], [{"wwid": ONE, "mounts": []}]) == []
+    assert multipath_config.left_out(bare, [TWO], [{"wwid": ONE, "mounts": ["/srv"]}]) == [ONE]

@@ -185,13 +185,13 @@ def test_a_node_works_with_what_the_array_says():
         (
             {"fs": None},
             snapshot(
-                "db-vg/db-vol does not hold a filesystem that hadb can grow: None. What to do: hadb:storage:filesystem:type can be ext4"
+                "db-vg/db-vol does not hold a filesystem that hadb can grow: None. What to do: hadb:storage:filesystem:type can be ext4, xfs"
             ),
         ),
         (
             {"fs": {"type": "xfs", "uuid": "", "label": ""}},
             snapshot(
-                "db-vg/db-vol does not hold a filesystem that hadb can grow: {'type': 'xfs', 'uuid': '', 'label': ''}. What to do: hadb:storage:filesystem:type can be ext4"
+                "db-vg/db-vol does not hold a filesystem that hadb can grow: {'type': 'xfs', 'uuid': '', 'label': ''}. What to do: hadb:storage:filesystem:type can be ext4, xfs"
             ),
         ),
     ],

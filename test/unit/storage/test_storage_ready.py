@@ -20,7 +20,7 @@ DOCUMENT: dict[str, Any] = {
     "nodes": {"db1": {}, "db2": {}},
     "storage": {
         "luns": [{"wwid": WWID}], "vg": "db-vg", "lv": "db-vol", "multipath": {"manage": True},
-        "filesystem": {"mount_point": "/dbmnt"},
+        "filesystem": {"mount_point": "/dbmnt", "type": "ext4"},
     },
 }  # fmt: skip
 HEALTHY: dict[str, Any] = {
@@ -29,6 +29,7 @@ HEALTHY: dict[str, Any] = {
     "mount_point": {"foreign": "", "link": "", "entries": []},
     "space": [{"path": "/", "space": 40, "inodes": 3}, {"path": "/dbmnt", "space": 84, "inodes": 0}],
     "errors": 0,
+    "type": "",
 }
 
 
@@ -227,3 +228,8 @@ def test_the_module_reads_a_node(monkeypatch: pytest.MonkeyPatch, tmp_path: Path
     assert facts["volume"] == {"exists": True, "missing": 0, "system_id": "db1", "hidden": ""}
     assert facts["space"][0]["path"] == "/" and set(facts) == set(HEALTHY)
     assert [one["warning"] for one in module.unfit(DOCUMENT) if WWID in one["found"]] == [True]
+
+
+def test_a_filesystem_of_another_type_than_the_pillars_is_told() -> None:
+    assert told(type="ext4") == []
+    assert "write `type: xfs`" in str(list(storage_ready.unfit(DOCUMENT, {**HEALTHY, "type": "xfs"})))

@@ -15,9 +15,10 @@ def __virtual__():
     return __virtualname__
 
 
-def facts(topics):
+def facts(topics, pillar=None):
     """Return the topics that were asked for."""
-    place, settings = Path(__opts__["hadb_pretend"]), __salt__["hadb.document"]()
+    with documents.overlaid(__pillar__, pillar):
+        place, settings = Path(__opts__["hadb_pretend"]), __salt__["hadb.document"]()
     built = any(place.glob("done/* hadb.cluster"))
     known = json.loads((place / f"{'built' if built else 'blank'}.json").read_text())[__opts__["id"]]
     known["system"].update(time=time.time(), salt=salt.version.__version__, digest=documents.digest(settings))

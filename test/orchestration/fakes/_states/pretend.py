@@ -21,4 +21,5 @@ def done(name):
     with (place / "log").open("a") as log:
         log.write(f"{began} {time.time()} {step}\n")
     marker.touch()
+    (place / f"pillar of {__opts__['id']}").write_text(str(dict(__pillar__["hadb"].get("pacemaker", {}))))
     return {"name": name, "result": True, "changes": changes, "comment": "done"}

@@ -1,0 +1,66 @@
+"""Ensure that the server has the pillar's certificate. Node scope: safe on any node, at any time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from hadb_core.errors import Invalid
+from hadb_core.outcome import carry_out, converge
+from hadb_core.plan import Plan, Step
+
+__virtualname__ = "dbtls"
+
+
+def __virtual__() -> str:
+    return __virtualname__
+
+
+def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) -> dict[str, Any]:
+    """Ensure that this node has certificate, key and CA of ``hadb:database:tls``, and that a running server uses them.
+
+    hosts
+        Host names or addresses by which clients connect.
+    flavour, group, socket
+        The server's.
+
+    **Safety**: what a client would refuse fails the state, and the old files stay. The server is not restarted.
+
+    .. code-block:: yaml
+
+        hadb database has its certificate:
+          dbtls.present:
+            - hosts: [db.example.org]
+            - flavour: mariadb
+            - group: mysql
+            - socket: /run/mysqld/mysqld.sock
+    """
+
+    def plan() -> Plan:
+        found = __salt__["dbtls.status"](hosts, socket)
+        if found["faults"] and found["outdated"]:
+            raise Invalid([*found["faults"], "The server's certificate was not changed."])
+        steps = []
+        if found["outdated"]:
+            steps.append(
+                Step("install", ", ".join(found["outdated"]), None, "as in the pillar", {"group": group})
+            )
+        if found["reload"]:
+            steps.append(
+                Step(
+                    "reload",
+                    "certificate in use",
+                    "older",
+                    "as in the pillar",
+                    {"flavour": flavour, "socket": socket},
+                )
+            )
+        # One that has expired where it is must not keep the node from other repairs.
+        return Plan(tuple(steps), tuple(found["faults"]))
+
+    return converge(
+        name,
+        plan=plan,
+        apply=lambda steps: carry_out(__salt__, "dbtls", steps),
+        test=__opts__["test"],
+        done="The server's certificate is as in the pillar",
+    )

@@ -1,0 +1,65 @@
+"""A pair with a quorum device on a third machine; ``make sites`` plays these."""
+
+from __future__ import annotations
+
+import time
+
+from scenario.faults.faults import CALM, cut_both_cables
+from scenario.formula import pillars
+from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.stage import Stage
+
+WITNESS, ADDRESS = "witness", "10.20.0.30"
+KEY = "hadb:corosync:quorum_device"
+
+
+def split(stage: Stage) -> None:
+    """Both cables are cut, and the passive node's BMC is slow: that node has no quorum meanwhile, and fences nobody."""
+    for node in stage.lab.nodes:
+        stage.lab.verb("bmc", node, "--power-off-seconds", "15" if node == stage.passive else "0")
+    cut_both_cables(stage)
+
+
+def lose_device(stage: Stage) -> None:
+    """The device alone is cut off: a warning, and no node may be taken out meanwhile."""
+    lab = stage.lab
+    lab.verb("cut", "mgmt", WITNESS)
+    stage.wait_told(f"the quorum device {ADDRESS} does not vote")
+    assert lab.runner("status")["cluster"].startswith("WARNING")
+    assert "quorum device" in lab.runner("maintain")["error"]
+    lab.verb("heal", "mgmt", WITNESS)
+    stage.wait_told("OK: ")
+
+
+def return_alone(stage: Stage) -> None:
+    """After a blackout only the passive node comes back, behind cut cables: it fences the other one, and serves."""
+    lab = stage.lab
+    for node in lab.nodes:
+        lab.verb("power", node, "off")
+    for cable in ("hb1", "hb2"):
+        lab.verb("cut", cable)
+    lab.verb("power", stage.passive, "on")
+    stage.writer.wait_writing(time.monotonic(), COLD_START)
+    stage.wait_fenced(stage.active)
+
+
+def remove_and_add(stage: Stage) -> None:
+    """The device leaves the pillar and returns, while the database runs."""
+    lab, server = stage.lab, stage.server(stage.active)
+    for more, votes in (({KEY: pillars.GONE}, "2"), ({}, "3")):
+        pillars.send(lab, more)
+        done = lab.runner("deploy")
+        assert done["result"] == "ok", done
+        assert f"Total votes: {votes} " in " ".join(
+            lab.ask(stage.active, "corosync-quorumtool -s").stdout.split()
+        )
+    stage.watch(CALM)
+    assert stage.server(stage.active) == server
+
+
+SCENARIOS = (
+    Scenario("quorum device, split", split, fenced=("passive",)),
+    Scenario("quorum device lost", lose_device),
+    Scenario("quorum device, one node alone", return_alone, fenced=("active",), budget=COLD_START + FAILOVER),
+    Scenario("quorum device removed and added", remove_and_add),
+)
