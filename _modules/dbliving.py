@@ -93,6 +93,8 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
         settings = list(of_server.settings(living, config, _hidden(__salt__["dbtrial.variables"](document))))
     except Refused as error:
         settings = [items.refused("server", error.reason, error.remedy)]
+    if document["pacemaker"]["agents"] == "hadb":
+        settings += of_server.temporary_files(living["variables"], config, files.text("/proc/self/mounts"))
     return items.by_fate([*settings, *of_server.accounts(content, target, config, resolves)])
 
 

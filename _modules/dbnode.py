@@ -213,7 +213,7 @@ def write(path: str, text: str) -> None:
 
     .. code-block:: bash
 
-        salt db1 dbnode.write /etc/hadb/my.cnf '[mysqld]'
+        salt db1 dbnode.write /etc/hadb/my.cnf "$(cat my.cnf)"
     """
     files.replace(path, text)
 

@@ -61,7 +61,7 @@ def living() -> dict[str, Any]:
 
 def adoption() -> dict[str, list[str]]:
     """
-    Return what ``salt-run hadb.adopt`` would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
+    Return what an adoption would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
 
     The CIB, corosync.conf and whether the server takes the pillar's settings; where the database runs also its mount, variables and
     accounts. Nothing is changed.

@@ -24,8 +24,10 @@ from scenario.session import down
 from scenario.verdict import invariants
 
 _SITE = next(site for site in sites.SITES if site.name == "lan")
-# What another node, or another start, changes.
-_OF_A_RUN = re.compile(r"hostname|server_uid|gtid_\w+|(general|slow_query)_log_file|log_slow_query_file")
+# What another node, or another start, changes: each has a self-signed certificate of its own.
+_OF_A_RUN = re.compile(
+    r"hostname|ssl_(cert|key)|server_uid|gtid_\w+|(general|slow_query)_log_file|log_slow_query_file"
+)
 
 
 @pytest.mark.parametrize("kind", KINDS)

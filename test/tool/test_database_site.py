@@ -161,7 +161,13 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
         told["kept"]
     )
     changed = {line.split()[1].rstrip(":") for line in told["changed"]}
-    assert changed <= {"sync_binlog", "innodb_flush_method", "open_files_limit"}, told["changed"]
+    assert changed <= {
+        "sync_binlog",
+        "innodb_flush_method",
+        "open_files_limit",
+        "tmpdir",
+        "slave_load_tmpdir",
+    }, told["changed"]
 
     less = copy.deepcopy(written)
     for name in ("wait_timeout", "long_query_time", "skip_name_resolve", "binlog_do_db"):

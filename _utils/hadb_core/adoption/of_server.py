@@ -56,6 +56,14 @@ def settings(living: Mapping[str, Any], config: str, tried: Mapping[str, str]) -
             yield changed(f"server {name}", said, written.get(name), _NEXT_START)
 
 
+def temporary_files(variables: Mapping[str, str], config: str, mounts: str) -> Iterator[Item]:
+    """Yield that hadb's agent takes them out of a /tmp that is in memory."""
+    if "tmpdir" not in db_config.of_server(config) and " /tmp tmpfs " in mounts:
+        for name in ("tmpdir", "slave_load_tmpdir", "replica_load_tmpdir"):
+            if variables.get(name) == "/tmp":
+                yield changed(f"server {name}", "/tmp", "/var/tmp", _NEXT_START)
+
+
 def mount(mounts: str, storage: Mapping[str, Any], devices: Sequence[str]) -> Iterator[Item]:
     """Yield whether the volume is what the pillar says.
 

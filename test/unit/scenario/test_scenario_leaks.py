@@ -87,16 +87,17 @@ def test_what_was_not_searched_is_a_finding() -> None:
     assert found == ["db1: not searched: the CIB: exit status 102"]
 
 
-def test_the_master_has_the_pillar_and_salts_own_copies_for_root_only() -> None:
-    pillar = Hit("/srv/pillar/hadb.sls", (*BMCS, NOVA), ROOT)
+def test_the_master_has_the_pillar_and_salts_own_copies_for_its_user_only() -> None:
+    own = Access(0o600, "salt", "salt")
+    pillar = Hit("/srv/pillar/hadb.sls", (*BMCS, NOVA), own)
     cache = "/var/cache/salt/master"
-    copies = tuple(Hit(path, (NOVA,), ROOT) for path in (f"{cache}/pillar/db1.p", f"{cache}/minions/db1/data.p"))
+    copies = tuple(Hit(path, (NOVA,), own) for path in (f"{cache}/pillar/db1.p", f"{cache}/minions/db1/data.p"))
     judge = leaks.places_on_master()
     assert leaks.findings("salt", Search((pillar,)), judge) == leaks.findings("salt", Search((pillar, *copies)), judge) == []
-    job = Hit("/var/cache/salt/master/jobs/0a/bc/db1/return.p", (NOVA,), ROOT)
+    job = Hit("/var/cache/salt/master/jobs/0a/bc/db1/return.p", (NOVA,), own)
     assert leaks.findings("salt", Search((pillar, job)), judge) == [f"salt: {NOVA} is in {job.where}"]
     (said,) = leaks.findings("salt", Search((replace(pillar, access=Access(0o644, "root", "root")),)), judge)
-    assert said == "salt: /srv/pillar/hadb.sls is 0644 root:root, not 0600 root:root"
+    assert said == "salt: /srv/pillar/hadb.sls is 0644 root:root, not 0600 salt:salt"
 
 
 def test_a_search_that_does_not_find_what_was_planted_is_blind() -> None:

@@ -78,7 +78,7 @@ def searches(**changed: Search) -> dict[str, Search]:
         )),
     )  # fmt: skip
     volume = Hit("/dbmnt/mysql/aria_log.00000001", (NOVA + STORED,), Access(0o660, "mysql", "mysql"))
-    pillar = Hit("/srv/pillar/hadb.sls", (NOVA,), ROOT)
+    pillar = Hit("/srv/pillar/hadb.sls", (NOVA,), Access(0o600, "salt", "salt"))
     return {"db1": Search((*node, volume), access=door), "db2": Search(node, access=door), "salt": Search((*node[3:], pillar))} | changed
 
 
