@@ -47,7 +47,11 @@ def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
         assert done["retcode"] == 0, done["stderr"]
         cluster.wait(lambda: module.status()["resources"].get("db-mysql-p", {}).get("node"), 120)
         where = module.where("db-mysql-p")
-        on = cluster.run_all(where)
+        on, other = cluster.run_all(where), {"db1": "db2", "db2": "db1"}[where]
+        assert (
+            tool(["crm_resource", "--ban", "--resource", "lvm-fs-ip-mysql-g", "--node", other])["retcode"]
+            == 0
+        )
         site = document()
         # The stand-ins remember each name for itself; the real agents find the one volume and the one server.
         on(["touch", *(f"/run/hadb-tool-{name}" for name in wanted(site).service())])
@@ -63,5 +67,7 @@ def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
         assert (
             not status["cluster"]["maintenance"] and not status["failures"] and not status["fencing_history"]
         )
+        assert [hold for hold in status["holds"] if other in hold] and not module.clear("db")["lacking"]
+        assert module.status()["holds"] == []
         assert set(status["resources"]) == {*wanted(site).service(), "fence-db1", "fence-db2"}
         assert state.adopted("x", site)["changes"] == state.configured("x", site)["changes"] == {}

@@ -11,7 +11,10 @@ FORMULA = "/srv/formula"
 PILLAR = "/srv/pillar"
 # The master's, as Salt's packages have it.
 USER = "salt"
-MAKE_USER = f"getent passwd {USER} || useradd --system --home-dir /opt/saltstack/salt {USER}\nchown {USER}: {PILLAR}/hadb.sls\n"
+MAKE_USER = f"""getent passwd {USER} || useradd --system --home-dir /opt/saltstack/salt {USER}
+install -d -o {USER} -g {USER} /var/log/salt /var/cache/salt /run/salt
+chown -R {USER}: {PILLAR}/hadb.sls /var/log/salt
+"""
 WRITE_PILLAR = ("install", "-m", "0600", "-o", USER, "-g", USER, "/dev/stdin", f"{PILLAR}/hadb.sls")
 """What replaces the pillar by its standard input."""
 # Connections through a node that lost its power must be noticed soon.
