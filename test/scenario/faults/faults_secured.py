@@ -34,7 +34,7 @@ def renew(stage: Stage) -> None:
 
 
 def grow_and_shut_down(stage: Stage) -> None:
-    """XFS grows by a LUN; then it shuts down, as after an error."""
+    """XFS grows by a LUN; then it shuts down, as after an error. Its node is fenced unless the server ends before the monitor looks."""
     lab, size = stage.lab, f"df --output=size {stage.lab.mount} | tail -1"
     before = int(lab.ask(stage.active, size).stdout)
     pillars.send(lab, {"hadb:storage:luns": [*lab.storage["luns"], {"wwid": SPARE}]})
@@ -58,7 +58,7 @@ SCENARIOS = (
     Scenario(
         "xfs grown and shut down",
         grow_and_shut_down,
-        fenced=("active",),
+        perhaps=("active",),
         budget=FAILOVER,
         explained=("db-fs", "db-server"),
     ),
