@@ -14,6 +14,7 @@ import pytest
 from corosync_pair import NODES, Pair, pair, until
 from joined_module import corosync as joined
 
+from hadb_core import notices
 from hadb_core.corosync import corosync_conf, corosync_wanted
 from hadb_core.errors import CommandFailed, Refused
 
@@ -195,3 +196,16 @@ def test_a_port_change_is_refused_as_a_reload(nodes: Pair, corosync: SimpleNames
     assert corosync.pending()["impact"] == "restart"
     with pytest.raises(Refused, match=r"mcastport"):
         corosync.reload()
+
+
+def test_a_silent_node_is_told_while_a_long_token_still_waits_for_it(nodes: Pair, corosync: SimpleNamespace) -> None:
+    for node in NODES:
+        nodes.configure(node, wanted(token=12_000, consensus=60_000), KEY)
+    formed(nodes, corosync)
+
+    def told() -> list[str]:
+        return [one.code for one in notices.of_heartbeat(nodes.run_all("db1"), str(nodes.scratch / "db1/corosync.conf"))]
+
+    assert told() == []
+    nodes.kill("db2")
+    assert until(told) == ["heartbeat-silent"] and members(corosync) == ["db1", "db2"]

@@ -154,7 +154,7 @@ def _parameter(element: ET.Element, key: str, value: str, theirs: list[ET.Elemen
     if key != "vg_access_mode" and given:
         return changed(name, value, given[0], _NEXT_START)
     if is_secret(key) and role.startswith("fence"):
-        return changed(name, value, "a file that only root can read")
+        return changed(name, value, None, "at once; it moves to a file that only root can read")
     if re.fullmatch(of_agent, f"{key}={value}"):
         return changed(name, value, None, _NEXT_START)
     remove = f"`crm resource param {element.get('id')} delete {key}`"

@@ -24,7 +24,9 @@ def takeover(
     found = of_pacemaker(run_all, state, node, resource)
     active, passive = (found[part] if resource == GROUP else "" for part in ("active", "node"))
     if passive and passive != active:
-        found["obstacles"] += [one._asdict() for one in notices.of_passive(run_all, passive)]
+        found["obstacles"] += [
+            one._asdict() for one in (*notices.of_heartbeat(run_all), *notices.of_passive(run_all, passive))
+        ]
     findings = notices.of_active(run_all, active) if active else []
     told = [{**one._asdict(), "severity": one.severity, "node": active} for one in findings]
     return {**found, "ready": not found["obstacles"], "findings": told}
