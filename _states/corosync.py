@@ -202,7 +202,8 @@ def device_ready(
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             if step.do == "serve":
-                _ask(third, "state.sls", ["hadb.qnetd", __salt__["hadb.this_run"]().get("saltenv", "base")])
+                saltenv = __salt__["hadb.this_run"]().get("saltenv", "base")
+                _ask(third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=True)
                 continue
             node = {step.args["node"]: nodes[step.args["node"]]}
             (asked,) = _ask(
@@ -226,14 +227,16 @@ def _copy_key(nodes: dict[str, str], source: str, target: str) -> None:
     _ask({target: nodes[target]}, "corosync.authkey_import", [sealed])
 
 
-def _ask(nodes: dict[str, str], function: str, arguments: list[Any] | None = None) -> dict[str, Any]:
+def _ask(
+    nodes: dict[str, str], function: str, arguments: list[Any] | None = None, **named: Any
+) -> dict[str, Any]:
     """Call a function on the minions of ``nodes`` and return node -> answer; a missing answer raises."""
     if "hadb_master.ask" not in __salt__:
         raise Refused(
             "this state runs on the master",
             "call it from an orchestration: salt-run state.orchestrate hadb.orch",
         )
-    answered = __salt__["hadb_master.ask"](function, arguments or [], nodes=nodes)
+    answered = __salt__["hadb_master.ask"](function, arguments or [], named or None, nodes=nodes)
     if answered["failed"]:
         raise HadbError(f"{function} failed on {remote.told(answered['failed'])}")
     return dict(answered["found"])
