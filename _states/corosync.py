@@ -206,9 +206,9 @@ def device_ready(
                 _ask(third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=True)
                 continue
             node = {step.args["node"]: nodes[step.args["node"]]}
-            (asked,) = _ask(
-                node, "qdevice.request", [cluster_name, _ask(third, "qdevice.authority")[minion]]
-            ).values()
+            if not (ca := _ask(third, "qdevice.authority")[minion]):
+                raise Refused(f"corosync-qnetd on {minion} has no CA", "there: `corosync-qnetd-certutil -i`")
+            (asked,) = _ask(node, "qdevice.request", [cluster_name, ca]).values()
             _ask(node, "qdevice.accept", [_ask(third, "qdevice.sign", [cluster_name, asked])[minion]])
         if silent := [step.path for step in plan().steps if step.do == "serve"]:
             raise Refused(

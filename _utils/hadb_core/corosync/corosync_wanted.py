@@ -105,15 +105,21 @@ def setting_faults(document: Mapping[str, Any]) -> list[str]:
     """Return what is wrong with ``hadb:corosync:settings`` and ``quorum_device``."""
     settings, nodes = document["corosync"], document["nodes"]
     sections = {f"[{name}]" for name in (*nodes, *range(max(len(node["links"]) for node in nodes.values())))}
+    own_keys = {f"totem.{key}": f"has a key of its own; move it to `hadb:corosync:{key}`" for key in _TOTEM}
     found = [
-        f"hadb:corosync:settings:{path}: Corosync has no such setting here, or another key of the pillar sets it; remove it"
+        f"hadb:corosync:settings:{path}: " + own_keys.get(path, "Corosync has no such setting here, or another key of the pillar sets it; remove it")
         for path in settings.get("settings", ())
         if not is_free(path) or ("[" in path and not any(name in path for name in sections))
     ]
     device = settings.get("quorum_device", {})
     own = {word for name, node in nodes.items() for word in (name, node.get("minion_id"), node["address"], *node["links"])}
     for key in (key for key in ("address", "minion") if device.get(key) and device[key] in own):
-        found.append(f"hadb:corosync:quorum_device:{key}: is {device[key]}, one of the two nodes, with which it would fail; name a third machine")
+        found.append(f"hadb:corosync:quorum_device:{key}: is {device[key]}, one of the two nodes, with which it would fail; write the {key} of a third machine")
+    address = device.get("address", "")
+    if address in (vip["address"] for vip in document["vips"].values()):
+        found.append(f"hadb:corosync:quorum_device:address: is {address}, a VIP of this pair; write the address of a third machine")
+    if address.count(":") == 1:
+        found.append(f"hadb:corosync:quorum_device:address: is {address}, but the port has a key of its own, `port`; write `address: {address.partition(':')[0]}`")
     return found
 
 

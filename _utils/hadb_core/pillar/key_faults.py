@@ -28,6 +28,8 @@ _SYNONYMS = {
     "charset": ("character_set", "encoding"),
     "wwid": ("wwn", "uuid", "id"),
     "settings": ("config", "mysqld", "options"),
+    "tls": ("ssl",),
+    "certificate": ("cert", "crt", "ssl_cert"),
 }
 
 
@@ -81,5 +83,5 @@ def _below(schema: Schema, path: str, word: str) -> Iterator[str]:
     for key, part in schema.get("properties", {}).items():
         if key == word and part["type"] in ("object", "array"):
             yield f"{path}:{key}"
-        if path == "hadb":
+        if path == "hadb" and key != "packages":  # its lists are named after the other sections
             yield from _below(part, f"{path}:{key}", word)

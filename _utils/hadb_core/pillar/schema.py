@@ -114,7 +114,8 @@ COROSYNC = record(
                 "tls": flag("false: the site's own daemon runs without TLS."),
             },
             ("address",),
-        ),
+        )
+        | {"short": "address"},
         "settings": {
             "type": "object",
             "description": "Further settings of corosync.conf, by their path: `totem.netmtu`, `logging.to_logfile`.",
@@ -251,7 +252,8 @@ STORAGE = record(
                     "options",
                 ),
             },
-        ),
+        )
+        | {"short": "type"},
         "modprobe_alias": text(
             "A line for /etc/modprobe.d; empty: none.",
             r"^(alias [A-Za-z0-9_*:-]+ [A-Za-z0-9_-]+)?$",

@@ -513,6 +513,53 @@ REFUSED = [
         snapshot(["hadb:pacemaker:properties:stonith-enabled: hadb sets this one itself; remove it"]),
     ),
     (
+        "corosync:quorum_device",
+        "{address: 10.20.0.50}",
+        snapshot(
+            [
+                "hadb:corosync:quorum_device:address: is 10.20.0.50, a VIP of this pair; write the address of a third machine"
+            ]
+        ),
+    ),
+    (
+        "corosync:quorum_device",
+        "{address: 'qnetd.example.org:5403'}",
+        snapshot(
+            [
+                "hadb:corosync:quorum_device:address: is qnetd.example.org:5403, but the port has a key of its own, `port`; write `address: qnetd.example.org`"
+            ]
+        ),
+    ),
+    (
+        "quorum_device",
+        "{address: 10.20.0.30}",
+        snapshot(["hadb:quorum_device: stands in the wrong place; move it to `hadb:corosync:quorum_device`"]),
+    ),
+    (
+        "corosync:settings",
+        "{totem.token: 5000}",
+        snapshot(
+            ["hadb:corosync:settings:totem.token: has a key of its own; move it to `hadb:corosync:token`"]
+        ),
+    ),
+    (
+        "storage:filesystem",
+        "btrfs",
+        snapshot(
+            ["hadb:storage:filesystem:type: is 'btrfs', but must be one of ext4, xfs; write `type: ext4`"]
+        ),
+    ),
+    (
+        "database:ssl",
+        "{certificate: /a.pem, key: /b.pem, ca: /c.pem}",
+        snapshot(["hadb:database:ssl: unknown key; rename it to `tls`"]),
+    ),
+    (
+        "database:tls",
+        "{cert: /a.pem, key: /b.pem, ca: /c.pem}",
+        snapshot(["hadb:database:tls:cert: unknown key; rename it to `certificate`"]),
+    ),
+    (
         "packages",
         "{server: [mariadb-server]}",
         snapshot(
