@@ -43,8 +43,8 @@ class Predecessor:
 
     @property
     def labels(self) -> list[str]:
-        """What goes, as operators name it."""
-        return [label(item) for item in self.objects]
+        """What goes for good, as operators name it."""
+        return [label(item) for item in self.objects if item not in self.bound]
 
 
 def predecessor(root: ET.Element, wanted: Wanted) -> Predecessor:

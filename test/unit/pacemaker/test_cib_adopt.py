@@ -43,7 +43,7 @@ def test_what_does_something_else_is_named_and_what_was_bound_to_the_database_to
     old = predecessor(root, wanted(document()))
     assert old.strangers == {"mail": "database"}
     assert [list(named(one)) for one in old.rebound] == [["exporter", "db"]]
-    assert old.labels == ["colocation with", "group database"]
+    assert old.labels == ["group database"]
 
 
 def test_what_has_nothing_to_do_with_the_database_stays() -> None:
