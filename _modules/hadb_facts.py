@@ -20,6 +20,7 @@ from hadb_core import VERSION, files, notices
 from hadb_core.database import db_tls
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import redfish
+from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
 from hadb_core.process import Result, run
@@ -128,11 +129,20 @@ def _system(settings: Settings) -> dict[str, Any]:
         "interfaces": _interfaces(links),
         "unlinked": [link["ifname"] for link in links if "LOWER_UP" not in link["flags"]],
         "hardware": [link["address"] for link in links if "address" in link],
-        "neighbours": answering([vip["address"] for vip in settings["vips"].values()]),
+        "neighbours": _at_vips([vip["address"] for vip in settings["vips"].values()], links),
         "ids": _ids(settings["database"]["user"]),
         "cables": __salt__["heartbeat.check"](settings),
         "firewall": _firewall(settings),
     }
+
+
+def _at_vips(vips: list[str], links: list[dict[str, Any]]) -> dict[str, str | None]:
+    """Return who else answers for each VIP. A neighbour's entry names only who spoke last; the node that holds one hears only rivals."""
+    found = answering(vips)
+    for link in links:
+        held = [one["local"] for one in link.get("addr_info", ()) if one.get("local") in vips]
+        found |= packets.neighbours(link["ifname"], [one for one in held if ":" not in one])
+    return found
 
 
 def _firewall(settings: Settings) -> dict[str, list[str]]:

@@ -55,6 +55,13 @@ def test_who_has_an_address_is_asked_of_the_kernel(node, entries, found):
     assert node.facts.answering(["10.20.0.50"]) == {"10.20.0.50": found}
 
 
+@pytest.mark.parametrize(("holds", "found"), [("10.20.0.50", "aa:bb"), ("10.20.0.11", None)])
+def test_the_node_with_a_vip_hears_a_rival_that_no_neighbours_entry_names(node, monkeypatch, holds, found):
+    monkeypatch.setattr(node.facts.packets, "_arp", lambda *_: iter([("10.20.0.50", "aa:bb")]))
+    links = [{"ifname": "vec0", "addr_info": [{"local": holds}]}]
+    assert node.facts._at_vips(["10.20.0.50"], links) == {"10.20.0.50": found}
+
+
 def test_the_kernel_gets_time_to_ask_and_no_more(node, monkeypatch):
     node.answers["ip -json neighbour"] = (0, json.dumps([{"dst": "::50", "state": ["INCOMPLETE"]}]))
     clock = iter(range(100))
