@@ -57,7 +57,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     running, configured = _processes(lab), _settings(lab)
     # As a schedule would, before anybody has synced the minions.
     for told in document(lab.apply()).values():
-        assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in str(told), told
+        assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in "".join(told), told
     build(lab)
     assert _processes(lab) == running, "something was restarted by the upgrade"
     assert released.unannounced(released.differences(configured, _settings(lab))) == []
