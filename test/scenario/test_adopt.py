@@ -26,7 +26,7 @@ from scenario.verdict import invariants
 _SITE = next(site for site in sites.SITES if site.name == "lan")
 # What another node, or another start, changes: each has a self-signed certificate of its own.
 _OF_A_RUN = re.compile(
-    r"hostname|ssl_(cert|key)|server_uid|gtid_\w+|(general|slow_query)_log_file|log_slow_query_file"
+    r"hostname|wsrep_node_name|ssl_(cert|key)|server_uid|gtid_\w+|(general|slow_query)_log_file|log_slow_query_file"
 )
 
 
