@@ -106,7 +106,7 @@ def _turn(switch: Sequence[str], *words: str) -> str:
 def _accounts() -> Any:
     """Answer what the emulator lacks: each account reads its own entry (DSP0268, ManagerAccount), and one may do no more."""
     request = flask.request
-    user = request.authorization.username if request.authorization else ""
+    user = request.environ.get("HTTP_X_USER", "")  # what the emulator's login leaves of the header
     if user == VIEWER and request.method != "GET":
         return {"error": {"code": "Base.1.0.InsufficientPrivilege"}}, 403
     return {
