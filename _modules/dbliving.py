@@ -99,7 +99,8 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
 
 
 def _process(mount_points: list[str]) -> Path | None:
-    there = [point for point in mount_points if db_datadir.mounted(files.text("/proc/self/mountinfo"), point)]
+    mountinfo = files.text("/proc/self/mountinfo")
+    there = [point for point in mount_points if db_datadir.mounted(mountinfo, point)]
     for process in Path("/proc").glob("[0-9]*"):
         # It may end meanwhile.
         with contextlib.suppress(OSError):
@@ -127,4 +128,4 @@ def _from_files(flavour: str, words: list[str]) -> list[str]:
 
 
 def _hidden(values: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: "(hidden)" if value and items.is_secret(name) else value for name, value in values.items()}
+    return {name: items.shown(name, value) for name, value in values.items()}

@@ -13,7 +13,7 @@ from hadb_core import files
 from hadb_core.database import db_client, db_config, db_fitness, db_node
 from hadb_core.errors import NotReady, Refused
 from hadb_core.process import run
-from hadb_core.storage.storage_volume import PACKAGE_DATADIR
+from hadb_core.storage import storage_ready
 
 __virtualname__ = "dbnode"
 
@@ -113,8 +113,7 @@ def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 def _port(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
     # Where the instance is, its own server listens.
-    datadir = Path(database["datadir"])
-    if (datadir / "mysql").is_dir() and (datadir.is_mount() or str(datadir) != PACKAGE_DATADIR):
+    if storage_ready.has_instance(Path(database["datadir"])):
         return
     taken = list(db_fitness.taken(database["port"], [files.read(table) or "" for table in _SOCKETS]))
     if taken and __salt__["dbinstance.ping"](database["socket"]):

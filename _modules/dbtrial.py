@@ -32,7 +32,7 @@ from hadb_core.database import (
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE
-from hadb_core.storage.storage_volume import PACKAGE_DATADIR
+from hadb_core.storage import storage_ready
 
 __virtualname__ = "dbtrial"
 
@@ -201,20 +201,12 @@ def _absent(datadir: pathlib.Path) -> str:
     """Return where the volume would be mounted, if it is not."""
     if not datadir.is_dir():
         return str(datadir.parent)
-    return "" if _is_mounted(datadir) else str(datadir)
-
-
-def _is_mounted(datadir: pathlib.Path) -> bool:
-    # The mount point is there on both nodes, and may hold the package's own instance.
-    return datadir.is_dir() and (
-        datadir.is_mount() or (str(datadir) != PACKAGE_DATADIR and any(datadir.iterdir()))
-    )
+    return "" if storage_ready.is_on_volume(datadir) else str(datadir)
 
 
 def _is_made(datadir: pathlib.Path) -> bool:
     """Return whether there is an instance: on the volume, or on the other node by what the cluster manages."""
-    is_here = _is_mounted(datadir) and (datadir / "mysql").is_dir()
-    return is_here or f'"{datadir}"' in (files.read(CIB_FILE) or "")
+    return storage_ready.has_instance(datadir) or f'"{datadir}"' in (files.read(CIB_FILE) or "")
 
 
 def _zone_is_known(zone: str, chosen: dict[str, str], path: str) -> bool:

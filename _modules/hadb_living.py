@@ -12,7 +12,7 @@ from hadb_core import files
 from hadb_core.adoption import items, of_cluster, of_corosync, of_server
 from hadb_core.corosync import corosync_conf
 from hadb_core.pacemaker import cib_wanted, forecast
-from hadb_core.storage import lvm_report
+from hadb_core.storage import lvm_report, storage_ready
 
 __virtualname__ = "hadb"
 
@@ -44,7 +44,7 @@ def living() -> dict[str, Any]:
         facts["param directory"].rstrip("/") for facts in objects.values() if "param directory" in facts
     ]
     server, text = __salt__["dbliving.server"](points), __salt__["corosync.configuration"]()
-    options = server.get("options", {})
+    options, mounts = server.get("options", {}), files.text(_MOUNTS)
     return {
         "objects": objects,
         "corosync": text,
@@ -52,9 +52,7 @@ def living() -> dict[str, Any]:
         "luns": {lun["wwid"]: lun["pv"]["vg"] for lun in __salt__["halvm.luns"]() if lun["pv"]},
         "server": server,
         "options": options,
-        "types": {
-            row[1]: row[2] for row in map(str.split, files.text(_MOUNTS).splitlines()) if row[1] in points
-        },
+        "types": {point: kind for point in points if (kind := storage_ready.mounted_type(mounts, point))},
         "user": _account(options.get("user") or _USER),
     }
 

@@ -15,7 +15,7 @@ from typing import Any
 
 import salt.utils.path
 
-from hadb_core.corosync import quorum
+from hadb_core.corosync import corosync_runtime, quorum
 from hadb_core.errors import NotProven
 from hadb_core.process import Result, run
 
@@ -131,20 +131,20 @@ def follow() -> None:
 
         salt db1 qdevice.follow
     """
-    said = _run("corosync-cmapctl", "quorum.").out
-    net = {line.split()[0].rpartition(".")[2]: line.split()[-1] for line in said.splitlines()}
-    if "host" not in net:
+    cmap = corosync_runtime.parse_cmap(_run("corosync-cmapctl", "quorum.").out)
+    host, port = cmap.get("quorum.device.net.host"), cmap.get("quorum.device.net.port", quorum.PORT)
+    if host is None:
         _run("systemctl", "disable", "--now", _UNIT)
         return
     # With Corosync, whoever starts that: a stop of Corosync ends it too.
     _run("systemctl", "add-wants", "corosync.service", _UNIT)
     _run("systemctl", "restart", _UNIT)
     deadline = time.monotonic() + _VOTE
-    while not quorum.is_connected(_tool(), net["host"], int(net.get("port", quorum.PORT))):
+    while not quorum.is_connected(_tool(), str(host), int(port)):
         if time.monotonic() > deadline:
             raise NotProven(
                 "corosync-qdevice was started",
-                f"it has no connection to {net['host']} after {_VOTE} s",
+                f"it has no connection to {host} after {_VOTE} s",
                 f"`journalctl -u {_UNIT}` says why. Until it votes, the loss of either node stops the database",
             )
         time.sleep(0.5)

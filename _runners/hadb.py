@@ -65,10 +65,11 @@ def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, An
 
 @_told
 def _deploy(test: bool = False, cluster: str | None = None) -> dict[str, Any]:
-    kwarg: dict[str, Any] = {"test": test, **hadb_salt.functions(__opts__, cluster)["hadb.this_run"]()}
+    master = hadb_salt.functions(__opts__, cluster)
+    kwarg: dict[str, Any] = {"test": test, **master["hadb.this_run"]()}
     if cluster:
         kwarg["pillar"] = {"hadb_cluster": cluster}
-    minions = _minions(cluster)
+    minions = _minions(master) if cluster else ()
     with (
         hadb_salt.closing(salt.runner.RunnerClient(__opts__)) as client,
         hadb_watch.events(__opts__) as bus,
@@ -97,7 +98,8 @@ def watch(cluster: str | None = None) -> None:
         salt-run hadb.watch
     """
     with hadb_watch.events(__opts__) as bus:
-        hadb_watch.follow(bus, lambda _event: False, _minions(cluster))
+        minions = _minions(hadb_salt.functions(__opts__, cluster)) if cluster else ()
+        hadb_watch.follow(bus, lambda _event: False, minions)
 
 
 @_told
@@ -252,9 +254,9 @@ def _bmc(master: Any, settings: Mapping[str, Any], node: str) -> str:
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
 
 
-def _minions(cluster: str | None) -> Collection[str]:
-    """Return the minions of the cluster that is named, nothing when none is."""
-    settings = hadb_salt.functions(__opts__, cluster)["hadb.document"]() if cluster else {}
+def _minions(master: Any) -> Collection[str]:
+    """Return the minions of the cluster that the master's functions are for."""
+    settings = master["hadb.document"]()
     return documents.minion_ids(settings).values() if settings.get("nodes") else ()
 
 

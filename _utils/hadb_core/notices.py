@@ -15,6 +15,7 @@ from hadb_core.process import RunAll, run
 # The attributes of hadb-fitness.service, hadb-monitor.service and hadb-log.service, and the latter two's settings.
 FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
 OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
+OF_COROSYNC = "/etc/corosync/corosync.conf"
 WELL = "ok"
 DOWN = ("storage-stalled", "network-lost", "server-silent", "commits-stalled")
 """The codes which on the active node mean that clients are not served."""
@@ -23,7 +24,6 @@ TOLD = 7
 """Seconds that such a fault has lasted when it is reported."""
 _NOTICE = re.compile(r"(?:\[([a-z-]+)\] )?(.*?)(?:; (.*))?", re.DOTALL)
 _LONGEST = 400
-_COROSYNC = "/etc/corosync/corosync.conf"
 _LONG_TOKEN = 4000  # ms; below it a silent node is given up about as soon as this could tell
 
 
@@ -84,7 +84,7 @@ def of_passive(run_all: RunAll, node: str) -> list[Notice]:
     return next(filter(None, (read(asked(run_all, name, node)) for name in names)), [])
 
 
-def of_heartbeat(run_all: RunAll, configuration: str = _COROSYNC) -> list[Notice]:
+def of_heartbeat(run_all: RunAll, configuration: str = OF_COROSYNC) -> list[Notice]:
     """Return that Corosync is still waiting for a silent node, as it does for long with a long token. No attribute can tell: they travel by it."""
     token = int(
         next(iter(re.findall(r"^\s*token:\s*(\d+)", files.read(configuration) or "", re.MULTILINE)), 0)

@@ -16,6 +16,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 ADDRESS, KEY = "10.40.0.30", bytes(range(256))
 SETTINGS = {"port": 5405, "token": 1000, "consensus": 250, "crypto_cipher": "aes256", "crypto_hash": "sha256"}
+RUN = "/run/corosync-qdevice"
 LOG = {"logging.to_logfile": "yes", "logging.logfile": "/etc/corosync/log"}
 DEVICE = {"quorum_device": {"address": ADDRESS, "mount_point": "/dbmnt"}}
 
@@ -66,10 +67,14 @@ class Site:
         inside = self.nodes.run_all(node)
 
         def run_all(argv, **how):
-            if argv[0] == "systemctl":
-                start = "mkdir -p /run/corosync-qdevice; corosync-qdevice" if argv[1] == "restart" else ":"
-                argv = ["sh", "-c", f"while pkill -r R,S,D -x corosync-qdevic; do sleep 0.2; done; {start}"]
-            return inside(argv, **how)
+            if argv[0] != "systemctl":
+                return inside(argv, **how)
+            if pid := inside(["cat", f"{RUN}/corosync-qdevice.pid"])["stdout"].strip():
+                inside(["kill", pid])
+                # Nobody collects it: the first process of the node is Corosync.
+                until(lambda: inside(["ps", "-o", "state=", "-p", pid])["stdout"].strip() in ("", "Z"))
+            inside(["mkdir", "-p", RUN])
+            return inside(["corosync-qdevice" if argv[1] == "restart" else "true"], **how)
 
         found = joined("qdevice", ("qdevice",), run_all)
         found.qdevice._OF_NODE = self.nodes.scratch / node / "qdevice/net/nssdb"

@@ -34,17 +34,17 @@ def is_secret(name: str) -> bool:
 
 def kept(name: str, value: str = "") -> Item:
     """Return that something stays as it is."""
-    return Item(KEPT, name, _shown(name, value))
+    return Item(KEPT, name, shown(name, value))
 
 
 def changed(name: str, old: str | None, new: str | None, when: str = AT_ONCE) -> Item:
     """Return that something becomes another, and when."""
-    return Item(CHANGED, name, _shown(name, old), _shown(name, new), when)
+    return Item(CHANGED, name, shown(name, old), shown(name, new), when)
 
 
 def refused(name: str, old: str | None, way_on: str) -> Item:
     """Return that something keeps the pair from being adopted."""
-    return Item(REFUSED, name, _shown(name, old), None, way_on)
+    return Item(REFUSED, name, shown(name, old), None, way_on)
 
 
 def by_fate(items: Iterable[Item]) -> dict[str, list[str]]:
@@ -61,7 +61,8 @@ def joined(nodes: Mapping[str, Mapping[str, list[str]]]) -> dict[str, list[str]]
     }
 
 
-def _shown(name: str, value: str | None) -> str | None:
+def shown(name: str, value: str | None) -> str | None:
+    """Return a setting's value as it may be shown."""
     return "(hidden)" if value and is_secret(name) else value
 
 

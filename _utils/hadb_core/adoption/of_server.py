@@ -72,7 +72,8 @@ def mount(mounts: str, storage: Mapping[str, Any], devices: Sequence[str]) -> It
     """
     wanted = storage["filesystem"]
     name = f"mount {wanted['mount_point']}"
-    rows = [row for row in map(str.split, mounts.splitlines()) if row[1] == wanted["mount_point"]]
+    table = [line.split() for line in mounts.splitlines()]
+    rows = [row for row in table if row[1] == wanted["mount_point"]]
     if not rows:
         yield refused(name, "nothing", "correct hadb:storage:filesystem:mount_point")
         return
@@ -87,9 +88,7 @@ def mount(mounts: str, storage: Mapping[str, Any], devices: Sequence[str]) -> It
         )
     else:
         yield kept(name, f"{source}, {kind}")
-    for row in (
-        row for row in map(str.split, mounts.splitlines()) if row[1].startswith(f"{wanted['mount_point']}/")
-    ):
+    for row in (row for row in table if row[1].startswith(f"{wanted['mount_point']}/")):
         yield refused(
             f"mount {row[1]}", row[0], "hadb moves one filesystem; bring its files onto the volume first"
         )

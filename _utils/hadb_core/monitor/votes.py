@@ -8,10 +8,9 @@ import time
 from hadb_core import files
 from hadb_core.corosync import corosync_conf, quorum
 from hadb_core.errors import HadbError
-from hadb_core.notices import NO_VOTE, Notice
+from hadb_core.notices import NO_VOTE, OF_COROSYNC, Notice
 from hadb_core.process import directly, run
 
-_CONFIGURATION = "/etc/corosync/corosync.conf"
 _LOOK = 5  # s
 
 
@@ -33,7 +32,7 @@ class Votes:
 
 
 def _look() -> Notice | None:
-    host = corosync_conf.flatten(corosync_conf.parse(files.read(_CONFIGURATION) or "")).get(
+    host = corosync_conf.flatten(corosync_conf.parse(files.read(OF_COROSYNC) or "")).get(
         "quorum.device.net.host"
     )
     lacking = (

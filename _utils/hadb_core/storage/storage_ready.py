@@ -10,6 +10,7 @@ from typing import Any
 
 from hadb_core.errors import Unreadable
 from hadb_core.storage.storage_plan import staying
+from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 
 # Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
 _HIGH, _FULL = 85, 97
@@ -112,6 +113,18 @@ def mounted_type(mounts: str, point: str) -> str:
     """Return the type of the filesystem that ``/proc/self/mounts`` has at a mount point, ``""`` where there is none."""
     rows = (line.split() for line in reversed(mounts.splitlines()))
     return next((row[2] for row in rows if row[1] == point), "")
+
+
+def is_on_volume(datadir: Path) -> bool:
+    """Return whether a data directory is the volume's: a mount point is there on both nodes, and may hold the package's own instance."""
+    return datadir.is_dir() and (
+        datadir.is_mount() or (str(datadir) != PACKAGE_DATADIR and any(datadir.iterdir()))
+    )
+
+
+def has_instance(datadir: Path) -> bool:
+    """Return whether this node has the volume's instance in a data directory."""
+    return (datadir / "mysql").is_dir() and is_on_volume(datadir)
 
 
 def link(point: str) -> str:

@@ -441,7 +441,7 @@ NOVA = {"address": "10.20.0.50", "prefix_length": 24, "interface": "vec0"}
         "hadb:vips:nova:interface: vec2 is a heartbeat cable, where no client is; write the interface of the clients' network"])),
     ("database:datadir", "/srv/mysql", snapshot([
         'hadb:database:datadir: is /srv/mysql, which is not on the shared volume (hadb:storage:filesystem:mount_point is /dbmnt); write `datadir: /dbmnt/mysql`'])),
-    # Beside the mount point is not below it, and the mount point itself is no datadir (lost+found).
+    # Beside the mount point is not below it.
     ("database:datadir", "/dbmnt2/mysql", snapshot([
         'hadb:database:datadir: is /dbmnt2/mysql, which is not on the shared volume (hadb:storage:filesystem:mount_point is /dbmnt); write `datadir: /dbmnt/mysql`'])),
     ("database:datadir", "/dbmnt2", snapshot([
