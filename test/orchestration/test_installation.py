@@ -88,9 +88,9 @@ class Installed:
         pillar = load("test/lab/pillar.sls")
         pillar["hadb"]["nodes"]["db2"]["minion_id"] = MINIONS["db2"]
         (self.scratch / "srv/pillar/hadb.sls").write_text(yaml.safe_dump(pillar))
-        (self.scratch / "srv/pillar/top.sls").write_text(
-            yaml.safe_dump(self.file("/srv/pillar/top.sls", "compound"))
-        )
+        (environment,) = configuration.get("pillar_roots", ["base"])
+        top = {environment: self.file("/srv/pillar/top.sls", "compound")["base"]}
+        (self.scratch / "srv/pillar/top.sls").write_text(yaml.safe_dump(top))
         roots = {
             "file_roots": {"base": [self.here("/srv/salt")]},
             "pillar_roots": {"base": [self.here("/srv/pillar")]},
@@ -137,7 +137,5 @@ def test_gitfs_brings_the_modules_to_master_and_minion(machine: Installed) -> No
 def test_formula_and_pillar_may_be_in_another_environment(machine: Installed) -> None:
     roots = {"base": [machine.here("/srv/salt")], "prod": [str(machine.repository)]}
     machine.start({"file_roots": roots, "pillar_roots": {"prod": [machine.here("/srv/pillar")]}})
-    top = machine.scratch / "srv/pillar/top.sls"
-    top.write_text(top.read_text().replace("base:", "prod:"))
     machine.type("salt-run saltutil.sync_all saltenv=base,prod")
     assert machine.type("salt-run hadb.deploy test=True")["result"] == "predicted"
