@@ -25,6 +25,21 @@ Document = Mapping[str, Any]
 # More than a human reads at once.
 _MOST = 100
 _SYSTEM = ("/etc", "/usr", "/var", "/boot", "/home", "/root", "/run", "/tmp", "/var/lib")
+# Mount options that the other filesystem refuses: ext4(5), xfs(5).
+_ONLY_OF = {
+    "ext4": {
+        "acl",
+        "barrier",
+        "commit",
+        "data",
+        "errors",
+        "journal_checksum",
+        "nobarrier",
+        "stripe",
+        "user_xattr",
+    },
+    "xfs": {"allocsize", "inode32", "inode64", "largeio", "logbsize", "logbufs", "nouuid", "sunit", "swidth"},
+}
 _MOVED = re.compile(r"; move it to `([^`]+)`")
 _RENAMED = re.compile(r"(\S+):[^:\s]+: .*; rename it to `([^`]+)`")
 
@@ -84,6 +99,7 @@ def _unfit(document: Document) -> Iterator[str]:
     yield from corosync_wanted.timing_faults(document["corosync"])
     yield from corosync_wanted.setting_faults(document)
     yield from _storage(document["storage"])
+    yield from _mount_options(document["storage"]["filesystem"])
     yield from _paths(document)
     yield from _database(document["database"])
     yield from _backup(document)
@@ -135,6 +151,15 @@ def _storage(storage: Mapping[str, Any]) -> Iterator[str]:
         path = f"{path}:auto_activation_volume_list"
         wrong = f"has the cluster's volume group {storage['vg']}, which a booting node would then activate"
         yield fault(path, wrong, line(path, others))
+
+
+def _mount_options(filesystem: Mapping[str, Any]) -> Iterator[str]:
+    other = next(kind for kind in _ONLY_OF if kind != filesystem["type"])
+    options = filesystem["options"].split(",")
+    if refused := [one for one in options if one.partition("=")[0] in _ONLY_OF[other]]:
+        wrong = f"has {', '.join(refused)} of {other}, with which {filesystem['type']} does not mount"
+        kept = ",".join(one for one in options if one not in refused)
+        yield fault("hadb:storage:filesystem:options", wrong, f"options: {kept or 'noatime'}")
 
 
 def _paths(document: Document) -> Iterator[str]:

@@ -121,6 +121,7 @@ COROSYNC = record(
             "description": "Further settings of corosync.conf, by their path: `totem.netmtu`, `logging.to_logfile`.",
             "names": r"^[a-z]+(\.[a-z_]+\[[\w.-]+\])?\.[a-z0-9_]+$",
             "called": "a path such as totem.netmtu",
+            "reads": "paths",
             "example": {"totem.netmtu": 1400},
             "additionalProperties": {
                 "type": ["string", "integer"],

@@ -45,6 +45,7 @@ TABLE = (
     Spelling("A LUN may be its WWID alone", "storage:luns", {_WWID: [{"wwid": _WWID}], f"[{_WWID}]": [{"wwid": _WWID}]}),
     Spelling("A filesystem may be its type alone", "storage:filesystem", {"xfs": {"type": "xfs", "mount_point": "/dbmnt", "options": "noatime"}}),
     Spelling("A quorum device may be its address alone", "corosync:quorum_device", {"10.20.0.30": {"address": "10.20.0.30"}}),
+    Spelling("Settings of Corosync may stand below their section", "corosync:settings", {"{totem: {netmtu: 1400}}": {"totem.netmtu": 1400}}),
     Spelling("Databases may be a list of names", "database:databases", {"[glance, cinder]": {"glance": {}, "cinder": {}}}),
     Spelling("True and false", "pacemaker:allow_restart", {"yes": True, "'on'": True, "y": True, "1": True, "'False'": False},
              "flag", readers.flag),

@@ -40,6 +40,8 @@ def _mapping(value: Any, schema: Schema) -> Any:
         return value
     if schema.get("reads") == "settings":
         return server_settings.taken(value)
+    if schema.get("reads") == "paths":
+        value = _by_path(value)
     result: dict[Any, Any] = {}
     for key, item in value.items():
         part = schema.get("properties", _NOTHING).get(key, others)
@@ -49,6 +51,18 @@ def _mapping(value: Any, schema: Schema) -> Any:
             item = {}
         result[readers.alone(_name(key, schema), key, value, result)] = taken(item, part) if part else item
     return _with_prefix(result) if "prefix_length" in schema.get("properties", _NOTHING) else result
+
+
+def _by_path(value: dict[Any, Any]) -> dict[Any, Any]:
+    """Return sections with their settings below them, as corosync.conf has them, by ``section.setting``."""
+    result: dict[Any, Any] = {}
+    for key, item in value.items():
+        below = (
+            {f"{key}.{name}": one for name, one in item.items()} if isinstance(item, dict) else {key: item}
+        )
+        for path, one in below.items():
+            result[readers.alone(path, key, value, result)] = one
+    return result
 
 
 def _name(key: Any, schema: Schema) -> Any:

@@ -588,3 +588,33 @@ def test_faults_of_every_part_come_together():
         "hadb:database:accounts:root",
     ]
     assert len(faults(broken)) == 6
+
+
+@pytest.mark.parametrize(
+    ("kind", "options", "said"),
+    [
+        ("xfs", "noatime,inode64", []),
+        ("ext4", "noatime,errors=remount-ro", []),
+        (
+            "xfs",
+            "noatime,errors=remount-ro",
+            snapshot(
+                [
+                    "hadb:storage:filesystem:options: has errors=remount-ro of ext4, with which xfs does not mount; write `options: noatime`"
+                ]
+            ),
+        ),
+        (
+            "ext4",
+            "inode64,logbufs=8",
+            snapshot(
+                [
+                    "hadb:storage:filesystem:options: has inode64, logbufs=8 of xfs, with which ext4 does not mount; write `options: noatime`"
+                ]
+            ),
+        ),
+    ],
+)
+def test_mount_options_of_the_other_filesystem_are_named(kind, options, said):
+    filesystem = {"type": kind, "mount_point": "/dbmnt", "options": options}
+    assert faults(changed("storage:filesystem", filesystem)) == said
