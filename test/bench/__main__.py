@@ -13,7 +13,7 @@ from scenario.results import clock
 from bench import cases, document, plan, results, table
 from bench.bench import Bench
 
-ROUNDS, MINUTES = 5, 30
+ROUNDS, MINUTES = 3, 30
 _say = partial(long_run.say, "bench")
 
 
@@ -58,9 +58,9 @@ def _shown(items: list[plan.Item]) -> str:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="bench", description="Measures our configuration beside the baseline's.", allow_abbrev=False)
+    parser = argparse.ArgumentParser(prog="bench", description="Measures our configuration beside Galera and beside the baseline's.", allow_abbrev=False)
     parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"of each case and configuration ({ROUNDS})")
-    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join([*cases.BY_ID, *cases.OTHERS])} (all)")
+    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join([*cases.BY_ID, *cases.OTHERS])}, or all ({cases.PEER})")
     parser.add_argument("--minutes", type=float, default=MINUTES, metavar="M", help=f"of each part of the calm ({MINUTES})")
     parser.add_argument("--dry-run", action="store_true", help="only print what would be done, in order")
     parser.add_argument("--document", action="store_true", help="put the last figures into docs/performance.md")

@@ -10,7 +10,9 @@ from typing import Any
 from scenario.results import clock
 
 from bench import backup, calm, chart, floor, formula, measure, results, table, told
-from bench.cases import BACKUP, CALM, FORMULA, OURS, TOLD
+from bench.cases import BACKUP, CALM, FORMULA, OURS, PEER, TOLD
+from bench.peer import plot
+from bench.peer.rounds import Comparison
 from bench.plan import FLOOR, Item, seconds_left
 from bench.results import BUILD, OUTAGES, Keep, Results, Run
 from bench.stand import Stand, machine
@@ -56,10 +58,11 @@ class Bench:
         return self.results
 
     def keep(self) -> None:
-        """Write down what there is: figures, table and plot."""
+        """Write down what there is: figures, table and plots."""
         results.write(self.results)
         (BUILD / "table.txt").write_text(table.text(self.results), encoding="utf-8")
         (BUILD / "timeline.svg").write_text(chart.svg(self.results), encoding="utf-8")
+        (BUILD / "power-cut.svg").write_text(plot.svg(self.results.peer), encoding="utf-8")
 
     def _carry_out(self, stand: Stand) -> None:
         switch = Switch(stand.lab)
@@ -102,6 +105,8 @@ class Bench:
                 backup.measure(stand.lab, self._rounds, BUILD / "runs" / BACKUP, self._kept(item.kind), self._tell)
             elif item.kind == CALM:
                 calm.measure(stand.lab, self._minutes, BUILD / "runs" / CALM, self._kept(item.kind), self._tell)
+            elif item.kind == PEER:
+                Comparison(stand, BUILD / "runs" / PEER, self._kept(item.kind), self._tell).measure(self._rounds)
         except _FAULTS as error:
             self._failed(item, f"{type(error).__name__}: {error}")
             return False

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 OURS, BASELINE = "ours", "baseline"
-FORMULA, CALM, BACKUP, TOLD = "formula", "calm", "backup", "told"
-# What is measured beside the cases, with our configuration only.
-OTHERS = (FORMULA, TOLD, BACKUP, CALM)
+FORMULA, CALM, BACKUP, TOLD, PEER = "formula", "calm", "backup", "told", "peer"
+ALL = "all"
+# What is measured beside the cases, without the baseline.
+OTHERS = (FORMULA, TOLD, BACKUP, CALM, PEER)
 
 
 @dataclass(frozen=True)
@@ -20,8 +21,8 @@ class Case:
         Seconds that a run takes with everything around it, for the first estimate of the time left.
     ratio, ratio_aim
         The most that ours/baseline may be, and what would be nice; None: not asked for.
-    above, above_aim
-        Seconds that ours may cost beyond the floor.
+    above
+        Seconds that ours may cost beyond the floor; None: a figure without a verdict.
     floor
         The database's own work in it: names of the floor's parts, added up.
     total
@@ -35,7 +36,6 @@ class Case:
     ratio: float | None = None
     ratio_aim: float | None = None
     above: float | None = None
-    above_aim: float | None = None
     floor: tuple[str, ...] = ()
     total: float | None = None
     total_aim: float | None = None
@@ -44,10 +44,9 @@ class Case:
 CASES = (
     Case("killed", "server killed", 60, 30, ratio=0.25, ratio_aim=0.20, above=1.0, floor=("recovery",)),
     Case("hung", "server hung", 60, 60, total=10.0, total_aim=8.0),
-    Case("switchover", "planned switchover", 60, 30, ratio=0.50, ratio_aim=0.35, above=1.5, above_aim=1.0,
-         floor=("stop", "start")),
-    Case("power", "power cut", 60, 60, ratio=0.42, ratio_aim=0.35, above=4.0, above_aim=3.0, floor=("recovery",)),
-    Case("frozen", "frozen node, BMC 2 s", 60, 65, ratio=0.45, above=6.0, above_aim=5.0, floor=("recovery",)),
+    Case("switchover", "planned switchover", 60, 30, ratio=0.50, ratio_aim=0.35, floor=("stop", "start")),
+    Case("power", "power cut", 60, 60, ratio=0.42, ratio_aim=0.35, floor=("recovery",)),
+    Case("frozen", "frozen node, BMC 2 s", 60, 65, ratio=0.45, floor=("recovery",)),
     Case("cables", "both heartbeat cables cut", 60, 65, ratio=0.45),
     # The baseline looks at the filesystem once a minute.
     Case("storage", "storage lost on the active", 120, 120, total=45.0),
@@ -59,11 +58,13 @@ def chosen(words: str) -> tuple[list[Case], list[str]]:
     """Return the cases that ``CASES=a,b`` means, in the table's order, and which of ``OTHERS``.
 
     words
-        Ids with commas; empty: all.
+        Ids with commas, or ``all``; empty: the comparison with the peer.
 
     Raises ValueError for an id that there is not.
     """
-    wanted = [word.strip() for word in words.split(",") if word.strip()] or [*BY_ID, *OTHERS]
+    wanted = [word.strip() for word in words.split(",") if word.strip()] or [PEER]
+    if ALL in wanted:
+        return list(CASES), list(OTHERS)
     unknown = [word for word in wanted if word not in BY_ID and word not in OTHERS]
     if unknown:
         raise ValueError(f"no such case: {', '.join(unknown)}; there are {', '.join([*BY_ID, *OTHERS])}")

@@ -10,16 +10,22 @@ from pages import filled
 from bench import results, table
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/performance.md"
-PLOT = "timeline.svg"
+PLOT, POWER_CUT = "timeline.svg", "power-cut.svg"
 
 
 def fill(build: Path = results.BUILD, page: Path = PAGE, kept: Path = results.KEPT) -> None:
-    """Put the figures and the plot of the last bench into the documentation.
+    """Put the figures and the plots of the last bench into the documentation.
 
     Raises ValueError when there are no results, or the page has no place for them.
     """
-    block = f"![timeline of the outages]({PLOT})\n\n{table.markdown(results.read(build / 'results.json'))}"
+    found = results.read(build / "results.json")
+    block = f"![timeline of the outages]({PLOT})\n\n{table.markdown(found)}"
     text = filled(page.read_text(encoding="utf-8"), "bench", block)
+    if found.peer:
+        text = filled(
+            text, "peer", f"{table.comparison(found)}\n![commits a second through a power cut]({POWER_CUT})"
+        )
+        shutil.copyfile(build / POWER_CUT, page.parent / POWER_CUT)
     shutil.copyfile(build / PLOT, page.parent / PLOT)
     shutil.copyfile(build / "results.json", kept)
     page.write_text(text, encoding="utf-8")

@@ -6,11 +6,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from bench.cases import BACKUP, BASELINE, CALM, FORMULA, OURS, TOLD, Case
+from bench.cases import BACKUP, BASELINE, CALM, FORMULA, OURS, PEER, TOLD, Case
 
 FLOOR, RUN = "floor", "run"
 # Seconds before anything of the kind was measured.
-_TYPICAL = {FLOOR: 60.0, FORMULA: 600.0, TOLD: 300.0, BACKUP: 400.0, CALM: 3660.0}
+_TYPICAL = {FLOOR: 60.0, FORMULA: 600.0, TOLD: 300.0, BACKUP: 400.0, CALM: 3660.0, PEER: 4800.0}
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ def items(cases: Sequence[Case], rounds: int, others: Collection[str] = ()) -> l
             if cases and config == OURS:
                 found.append(Item(FLOOR, round=number))
             found += [Item(RUN, config, case, number) for case in cases]
-    return [*found, *(Item(kind) for kind in (TOLD, BACKUP, CALM) if kind in others)]
+    return [*found, *(Item(kind) for kind in (TOLD, BACKUP, PEER, CALM) if kind in others)]
 
 
 def seconds_left(left: Sequence[Item], took: Mapping[tuple[str, str], Sequence[float]]) -> float:

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from bench.cases import BACKUP, CALM, FORMULA, TOLD, Case
+from bench.cases import BACKUP, CALM, FORMULA, PEER, TOLD, Case
 from bench.stats import Summary, summary
 
 _CHECKOUT = Path(__file__).resolve().parents[2]
@@ -24,6 +24,7 @@ PARTS = {
     CALM: ("calm",),
     BACKUP: ("backup",),
     TOLD: ("told",),
+    PEER: ("peer",),
 }
 
 
@@ -80,6 +81,8 @@ class Results:
         See :mod:`bench.backup`.
     told
         See :mod:`bench.told`.
+    peer
+        See :mod:`bench.peer.verdict`.
     kept
         By part (one of ``PARTS``) that an earlier bench measured: the machine and the moment then.
     """
@@ -92,6 +95,7 @@ class Results:
     calm: dict[str, Any] = field(default_factory=dict)
     backup: dict[str, Any] = field(default_factory=dict)
     told: dict[str, Any] = field(default_factory=dict)
+    peer: dict[str, Any] = field(default_factory=dict)
     problems: list[str] = field(default_factory=list)
     kept: dict[str, dict[str, str]] = field(default_factory=dict)
 

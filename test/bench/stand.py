@@ -13,18 +13,23 @@ from scenario.lab import CHECKOUT, Lab, commit
 from scenario.session import down, up
 
 from bench.configuration import is_ours, of
+from bench.peer.galera import LUNS
 from hadblab import topology_file
 
 # Seconds. A server's BMC emulates somebody who holds the button; its firmware needs a minute, and long enough here to leave the
 # processor to the node that takes over, which in this lab is the same one.
 _SLOW = {"power_off_seconds": 2.0, "firmware_seconds": 30.0}
+# For ten times the data.
+_LARGE_MIB = 4096
 _TOPOLOGY = CHECKOUT / "test/lab/topology.toml"
 
 
 def topology() -> dict[str, Any]:
-    """Return the lab's topology with BMCs and firmware that need their time."""
+    """Return the lab's topology with BMCs and firmware that need their time, and LUNs for the comparison with the peer."""
     doc = topology_file.load(_TOPOLOGY)
     doc["bmc"] |= _SLOW
+    doc["luns"][0]["size_mib"] = _LARGE_MIB
+    doc["luns"] += [{"name": name, "size_mib": 2048, "serial": f"{3 + number}{'0' * 31}"} for number, name in enumerate(LUNS)]
     return doc
 
 

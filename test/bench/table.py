@@ -7,7 +7,9 @@ from statistics import median
 from scenario.timeline.phases import PHASES
 
 from bench import backup_verdict, calm_verdict, formula_verdict, told_verdict
-from bench.cases import BASELINE, CASES, OURS
+from bench.cases import BASELINE, CASES, OURS, PEER
+from bench.peer import verdict as peer
+from bench.peer.cases import SIDES
 from bench.results import Results, Run
 from bench.stats import typical
 from bench.verdict import Check, Row, rows
@@ -22,6 +24,9 @@ def text(results: Results) -> str:
     if results.floor:
         parts = ", ".join(f"{name} {median(values):.2f} s" for name, values in results.floor.items() if values)
         lines.append(f"floor (database by hand, medians): {parts}")
+    if results.peer:
+        lines.append(_beside(peer.Row("", list(SIDES.values()), "ratio (target)")))
+        lines += [_beside(row) for row in peer.rows(results.peer)]
     lines += [f"! {problem}" for problem in problems(results)]
     return "\n".join(lines) + "\n"
 
@@ -30,7 +35,7 @@ def problems(results: Results) -> list[str]:
     """Return what kept the bench from measuring everything; none means exit status 0."""
     found = [f"{run.case}, {run.config}, round {run.round}: {finding}" for run in results.runs for finding in run.findings]
     found += [f"{run.case}, {run.config}, round {run.round}: {run.lost} acknowledged writes lost" for run in results.runs if run.lost]
-    return found + results.problems
+    return found + peer.losses(results.peer) + results.problems
 
 
 def markdown(results: Results) -> str:
@@ -56,6 +61,15 @@ def markdown(results: Results) -> str:
     return "\n".join(out) + "\n"
 
 
+def comparison(results: Results) -> str:
+    """Return the comparison with the peer as a table of Markdown."""
+    then = results.kept.get(PEER, results.machine)
+    out = [f"Measured {then.get('when', '?')} at commit {then.get('commit', '?')}: medians, and the lowest and highest value.", ""]
+    out += [f"| | {' | '.join(SIDES.values())} | ratio (target) | |", f"|---|{'---|' * len(SIDES)}---|---|"]
+    out += [f"| {row.title} | {' | '.join(row.sides)} | {row.ratio} | {row.verdict} |" for row in peer.rows(results.peer)]
+    return "\n".join(out) + "\n"
+
+
 def middle(results: Results) -> list[tuple[str, str, Run]]:
     """Return (case, configuration, run in the middle) of each that has outages with phases."""
     found = []
@@ -76,6 +90,10 @@ def _line(row: Row) -> str:
     figures = "; ".join(_figure(check) for check in row.checks)
     lost = f"; lost {_lost(row)}" if row.lost != 0 else ""
     return f"{row.title:26} {row.ours:>20} {row.baseline:>20}  {figures}{lost}  {row.verdict}"
+
+
+def _beside(row: peer.Row) -> str:
+    return f"{row.title:72}{''.join(f'{cell:>22}' for cell in row.sides)}  {row.ratio}  {row.verdict}".rstrip()
 
 
 def _figure(check: Check) -> str:

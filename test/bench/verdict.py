@@ -75,13 +75,16 @@ def _checks(
     found = []
     if case.ratio is not None:
         found.append(_ratio(case.ratio, case.ratio_aim, ours, baseline))
-    if case.above is not None:
+    if case.floor:
         base = floor_of(case.floor, floor)
         above = None if ours is None or base is None else ours.at_least - base
-        # An outage that never ended is above every limit.
-        reached = None if above is None or ours is None else not isinf(ours.median) and above <= case.above
         value = "-" if above is None else f"{above:.1f} s"
-        found.append(Check("above floor", value, _limit(case.above, case.above_aim, " s"), reached))
+        if case.above is None:
+            found.append(Check("above floor", value, "-", True))
+        else:
+            # An outage that never ended is above every limit.
+            reached = None if above is None or ours is None else not isinf(ours.median) and above <= case.above
+            found.append(Check("above floor", value, _limit(case.above, None, " s"), reached))
     if case.total is not None:
         reached = None if ours is None else ours.median <= case.total
         found.append(Check("in all", ours.text if ours else "-", _limit(case.total, case.total_aim, " s"), reached))

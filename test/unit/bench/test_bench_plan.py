@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from bench.cases import BACKUP, BASELINE, BY_ID, CALM, CASES, FORMULA, OTHERS, OURS, TOLD, chosen
+from bench.cases import BACKUP, BASELINE, BY_ID, CALM, CASES, FORMULA, OTHERS, OURS, PEER, TOLD, chosen
 from bench.plan import FLOOR, items, seconds_left
 from scenario.results import clock
 
@@ -32,7 +32,7 @@ def test_each_round_has_its_floor_right_before_our_outages() -> None:
 
 
 def test_formula_alone_needs_no_floor() -> None:
-    assert [item.kind for item in items([], 5, OTHERS)] == [FORMULA, TOLD, BACKUP, CALM]
+    assert [item.kind for item in items([], 5, OTHERS)] == [FORMULA, TOLD, BACKUP, PEER, CALM]
 
 
 def test_time_left_follows_what_was_measured() -> None:
@@ -48,7 +48,8 @@ def test_time_is_said_as_people_read_it(seconds: float, text: str) -> None:
 
 
 def test_cases_are_chosen_by_id_and_an_unknown_one_is_named() -> None:
-    assert chosen("") == (list(CASES), list(OTHERS))
+    assert chosen("") == ([], [PEER])
+    assert chosen("all") == (list(CASES), list(OTHERS))
     assert chosen("power, killed") == ([BY_ID["killed"], BY_ID["power"]], [])
     assert chosen("formula") == ([], [FORMULA])
     with pytest.raises(ValueError, match="no such case: fire; there are killed"):

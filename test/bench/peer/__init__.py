@@ -1,0 +1,1 @@
+"""hadb beside Galera behind HAProxy, under load and measured at the clients."""

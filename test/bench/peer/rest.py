@@ -1,0 +1,69 @@
+"""What a pair at rest costs: processor time, and a run of hadb.orch that has nothing to do."""
+
+from __future__ import annotations
+
+import time
+
+from scenario.at_once import of_each
+from scenario.formula.pillars import refresh, saying
+from scenario.formula.salt_result import changed, failed, orchestration
+from scenario.lab import Lab, document
+from scenario.stage import heal, wait_whole
+from scenario.wait import until
+
+from bench.acts import hurry
+from bench.formula_verdict import ORCHESTRATION, PING_ALL
+from bench.idle import wait_quiet
+
+_SECONDS = 20
+_LOOK = f"head -1 /proc/stat; sleep {_SECONDS}; head -1 /proc/stat"
+
+
+def busy(lab: Lab, active: str) -> dict[str, float]:
+    """Return the percent of its processor that the ``active`` and the ``passive`` node use without any client."""
+    wait_quiet()
+    seen = of_each(lab.nodes, lambda node: percent(lab.ask(node, _LOOK, timeout=3 * _SECONDS).stdout))
+    return {"active": seen[active], "passive": seen[lab.peer(active)]}
+
+
+def percent(looks: str) -> float:
+    """Return how much of the time between two first lines of ``/proc/stat`` was neither idle nor waiting for a disk."""
+    first, last = ([int(word) for word in line.split()[1:9]] for line in looks.splitlines())
+    ticks = [after - before for before, after in zip(first, last, strict=True)]
+    return round(100 * (1 - (ticks[3] + ticks[4]) / sum(ticks)), 1)
+
+
+def orchestrations(lab: Lab, rounds: int) -> dict[str, list[float]]:
+    """Return the seconds of hadb.orch and of ``test.ping``, in turns, with backups on and after two failovers.
+
+    Raises AssertionError when a run has something to do.
+    """
+    found: dict[str, list[float]] = {PING_ALL: [], ORCHESTRATION: []}
+    with saying(lab, {"hadb:backup": {"directory": "/backup"}}):
+        steps = orchestration(document(lab.orchestrate()))
+        assert not failed(steps), failed(steps)
+        for words in (("pending", "apply=True"), ("backup",)):
+            said = lab.runner(*words)
+            assert "result" in said, said
+        for _ in lab.nodes:
+            _fail_over(lab)
+        wait_quiet()
+        for _ in range(rounds):
+            began = time.monotonic()
+            document(lab.verb("salt", "--out=json", "--static", "*", "test.ping"))
+            pinged = time.monotonic()
+            steps = orchestration(document(lab.orchestrate()))
+            found[ORCHESTRATION].append(round(time.monotonic() - pinged, 2))
+            found[PING_ALL].append(round(pinged - began, 2))
+            assert not failed(steps) and not changed(steps), failed(steps) or changed(steps)
+    return found
+
+
+def _fail_over(lab: Lab) -> None:
+    active = wait_whole(lab).home("db-server") or lab.nodes[0]
+    lab.verb("power", active, "off")
+    until(lambda: lab.status(lab.peer(active)).home("db-server") == lab.peer(active), 90, "no failover", 1.0)
+    heal(lab)
+    hurry(lab)
+    wait_whole(lab)
+    refresh(lab)

@@ -1,0 +1,98 @@
+"""The comparison from its first step to its last: both sides in turn, then what is measured of hadb alone."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from contextlib import nullcontext
+from pathlib import Path
+from typing import Any
+
+from bench.cases import OURS
+from bench.peer import rest, strike, sysbench
+from bench.peer.cases import COLD, FAST, KOLLA, OF_ALL, SIDES, TENFOLD, UNWATCHED, Fault
+from bench.peer.crowd import Size
+from bench.peer.galera import Galera
+from bench.peer.ours import Ours
+from bench.peer.programs import Programs
+from bench.results import Keep
+from bench.stand import Stand
+
+_ACCOUNTS = "CREATE DATABASE bench; CREATE USER bench, haproxy; GRANT ALL ON bench.* TO bench"
+_TENFOLD = Size(*(10 * number for number in Size()))
+_MORE = "INSERT INTO sbtest1 SELECT seq, 0, REPEAT('c', 119), REPEAT('p', 59) FROM seq_{}_to_{};"
+# Without the index that only sysbench needs; a transaction for each million.
+_GROW = "USE bench; DROP INDEX k_1 ON sbtest1; " + "".join(
+    _MORE.format(last + 1, last + sysbench.ROWS)
+    for last in range(sysbench.ROWS, _TENFOLD.rows, sysbench.ROWS)
+)
+_GROW_SECONDS = 1800.0
+
+
+class Comparison:
+    """What :mod:`bench.peer.verdict` reads, while it is measured.
+
+    keep
+        Takes it after each step.
+    tell
+        Takes lines for whoever watches.
+    """
+
+    def __init__(self, stand: Stand, directory: Path, keep: Keep, tell: Callable[[str], None]) -> None:
+        directory.mkdir(parents=True, exist_ok=True)
+        self._stand, self._lab, self._directory = stand, stand.lab, directory
+        self._keep, self._tell = keep, tell
+        self._programs = Programs(stand.lab, os.environ.get("DISTRO", "debian13"), tell)
+        self._ours, self._galera = Ours(stand.lab), Galera(stand.lab, self._programs, directory)
+        self._found: dict[str, list[Any]] = {}
+
+    def measure(self, rounds: int) -> None:
+        """Measure everything, and leave the cluster as it was built. Raises LabError or AssertionError."""
+        for name, seconds in rest.orchestrations(self._lab, rounds).items():
+            for one in seconds:
+                self._note(name, one)
+        self._stand.back()
+        self._tell(f"peer: {sysbench.ROWS} rows, and Galera's copy of them")
+        self._ours.sql(_ACCOUNTS)
+        sysbench.prepare(self._programs, self._ours.login)
+        self._galera.install(self._ours.whole())
+        for number in range(1, rounds + 1):
+            for turn in (self._turn_of_ours, self._turn_of_galera)[:: 1 if number % 2 else -1]:
+                turn(number)
+        self._tell(f"peer: {_TENFOLD.rows} rows")
+        self._ours.sql(_GROW, _GROW_SECONDS)
+        self._play(self._ours, OURS, TENFOLD, 1, _TENFOLD)
+        self._stand.back()
+
+    def _turn_of_ours(self, number: int) -> None:
+        for name in (OURS, UNWATCHED)[:: 1 if number % 2 else -1]:
+            active = self._ours.whole()
+            with self._ours.unwatched() if name == UNWATCHED else nullcontext():
+                self._note(f"busy/{name}", rest.busy(self._lab, active))
+                self._throughput(self._ours, name)
+        for fault in (*OF_ALL, COLD):
+            self._play(self._ours, OURS, fault, number, Size())
+
+    def _turn_of_galera(self, number: int) -> None:
+        galera = self._galera
+        with self._ours.down(), galera.up():
+            galera.whole()
+            with galera.serving(KOLLA):
+                self._throughput(galera, KOLLA)
+            for fault in OF_ALL:
+                for checks in (KOLLA, FAST):
+                    with galera.serving(checks):
+                        self._play(galera, checks, fault, number, Size())
+
+    def _throughput(self, side: Ours | Galera, name: str) -> None:
+        self._note(f"sysbench/{name}", sysbench.throughput(self._programs, side.login, Size().clients))
+
+    def _play(self, side: Ours | Galera, name: str, fault: Fault, number: int, size: Size) -> None:
+        self._tell(f"peer: round {number}, {SIDES[name]}: {fault.title}")
+        log = self._directory / f"{number:02}-{fault.id}-{name}.jsonl"
+        self._note(f"{fault.id}/{name}", strike.play(self._lab, side, fault, size, log))
+
+    def _note(self, key: str, figure: Any) -> None:
+        self._found.setdefault(key, []).append(figure)
+        self._keep(self._found)
+        self._tell(f"  {key}: {figure}")

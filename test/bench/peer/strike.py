@@ -1,0 +1,79 @@
+"""One run: a fault under load, until the side is whole again and the commits are counted."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from scenario.lab import Lab
+from scenario.stage import heal
+from scenario.wait import TooLateError, until
+
+from bench.acts import hurry
+from bench.idle import wait_quiet
+from bench.peer import figures
+from bench.peer.cases import BOUND, COLD, FOLLOWED, FROZEN, KILLED, SWITCHOVER, Fault
+from bench.peer.crowd import Crowd, Size
+from bench.peer.galera import Galera
+from bench.peer.ours import Ours
+
+_FIRST_SECONDS = 120.0
+# Seconds of load that fill the buffer pool.
+_WARM = 15
+# Seconds after a power cut that the plot shows at least.
+_SHOWN = 30
+
+
+def play(lab: Lab, side: Ours | Galera, fault: Fault, size: Size, log: Path) -> dict[str, Any]:
+    """Return ``{outage, failed_connects, commits, lost}``; an outage without end is None.
+
+    Raises LabError or AssertionError when the run cannot be made, or the side does not become whole again.
+    """
+    active = side.whole()
+    wait_quiet()
+    crowd = Crowd(lab, side.login, size, log)
+    with crowd.working():
+        assert crowd.served(0.0, _FIRST_SECONDS), "the clients do not get their first answers"
+        time.sleep(_WARM)
+        if isinstance(side, Ours) and fault.followed:
+            side.hot_pages(active, saved=fault is not COLD)
+        time.sleep(figures.BEFORE)
+        began = time.monotonic()
+        _act(lab, side, fault, active)
+        ended = crowd.served(time.monotonic(), BOUND)
+        if ended and fault.followed:
+            _follow(crowd, began)
+        attempts, end = crowd.attempts(), time.monotonic()
+    heal(lab)
+    hurry(lab)
+    side.whole()
+    return {
+        "outage": figures.outage(attempts, began) if ended else None,
+        "failed_connects": figures.failed_connects(attempts),
+        "commits": figures.commits(attempts, began, end),
+        "lost": crowd.lost(),
+    }
+
+
+def _act(lab: Lab, side: Ours | Galera, fault: Fault, active: str) -> None:
+    if fault is SWITCHOVER:
+        side.switch_over()
+    elif fault is KILLED:
+        lab.ask(active, "kill -9 $(pidof mariadbd mysqld)")
+    elif fault is FROZEN:
+        lab.verb("freeze", active)
+    else:
+        lab.verb("power", active, "off")
+
+
+def _follow(crowd: Crowd, began: float) -> None:
+    def is_back() -> bool:
+        now = time.monotonic()
+        return (
+            now > began + _SHOWN and figures.back(figures.commits(crowd.attempts(), began, now)) is not None
+        )
+
+    with suppress(TooLateError):
+        until(is_back, began + FOLLOWED - time.monotonic(), "", 1.0)

@@ -1,0 +1,42 @@
+"""sysbench's ``oltp_read_write``: its table, which the pooled clients use too, and its transactions a second."""
+
+from __future__ import annotations
+
+import re
+from statistics import mean
+
+from bench.peer.clients import Login
+from bench.peer.programs import Programs
+
+ROWS = 1_000_000
+"""230 MB, for a buffer pool of 128 MiB."""
+_WARM, _MEASURED = 10, 25
+_PREPARE_SECONDS = 900.0
+
+
+def prepare(programs: Programs, login: Login) -> None:
+    """Make the table and fill it."""
+    programs.run(*_command(login), "prepare", timeout=_PREPARE_SECONDS)
+
+
+def throughput(programs: Programs, login: Login, threads: int) -> float:
+    """Return the transactions a second of a warm server."""
+    how = (f"--threads={threads}", f"--time={_WARM + _MEASURED}", "--report-interval=1")
+    return rate(programs.run(*_command(login), *how, "run", timeout=3 * (_WARM + _MEASURED)))
+
+
+def rate(output: str) -> float:
+    """Return the mean of the seconds after the warm-up. Raises ValueError when sysbench has reported none."""
+    seconds = re.findall(r"^\[ (\d+)s \] thds: \d+ tps: ([\d.]+)", output, re.MULTILINE)
+    return round(mean(float(tps) for second, tps in seconds if int(second) > _WARM), 1)
+
+
+def _command(login: Login) -> list[str]:
+    return [
+        "sysbench",
+        "oltp_read_write",
+        f"--table-size={ROWS}",
+        f"--mysql-host={login.host}",
+        f"--mysql-user={login.user}",
+        f"--mysql-db={login.database}",
+    ]
