@@ -51,7 +51,7 @@ class Galera:
         lab.ask(
             active,
             f"set -e; {role} --set-parameter target-role --parameter-value Stopped; crm_resource --wait; "
-            f"cp -a {lab.datadir} /galera/mysql; {role} --delete-parameter target-role",
+            f"cp -a {lab.datadir}/. /galera/mysql; {role} --delete-parameter target-role",
             timeout=_SECONDS,
         )
         self._first = active

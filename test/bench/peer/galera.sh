@@ -35,4 +35,4 @@ ExecStartPost=
 END
 systemctl daemon-reload
 mount /galera
-chown mysql: /galera
+install -d -o mysql -g mysql /galera/mysql
