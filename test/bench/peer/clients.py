@@ -48,16 +48,19 @@ def work(client: int, engine: Any, table: str, rows: int, log: TextIO) -> None:
         return dice.randint(1, int(rows * _HOT_ROWS) if dice.random() < _HOT_SHARE else rows)
 
     for number in itertools.count():
-        began, error = time.monotonic(), ""
+        began, committed, error = time.monotonic(), 0.0, ""
         try:
-            with engine.begin() as connection:
+            with engine.connect() as connection:
                 for _ in range(_READS):
                     connection.exec_driver_sql(f"SELECT c FROM sbtest1 WHERE id = {row()}").all()
                 connection.exec_driver_sql(f"UPDATE sbtest1 SET pad = '{began}' WHERE id = {row()}")
                 connection.exec_driver_sql(f"INSERT INTO {table} VALUES ({client}, {number})")
+                connection.commit()
+                # Here: the pool's rollback, which follows, may wait through a whole outage.
+                committed = time.monotonic()
         except Exception as failure:
-            error = str(failure).partition("\n")[0] or type(failure).__name__
-        log.write(json.dumps(Attempt(client, number, began, time.monotonic(), error)) + "\n")
+            error = "" if committed else str(failure).partition("\n")[0] or type(failure).__name__
+        log.write(json.dumps(Attempt(client, number, began, committed or time.monotonic(), error)) + "\n")
         time.sleep(_AFTER_AN_ERROR if error else 0)
 
 
