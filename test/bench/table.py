@@ -9,7 +9,7 @@ from scenario.timeline.phases import PHASES
 from bench import backup_verdict, calm_verdict, formula_verdict, told_verdict
 from bench.cases import BASELINE, CASES, OURS, PEER
 from bench.peer import verdict as peer
-from bench.peer.cases import SIDES
+from bench.peer.cases import POWER, SIDES
 from bench.results import Results, Run
 from bench.stats import typical
 from bench.verdict import Check, Row, rows
@@ -64,7 +64,8 @@ def markdown(results: Results) -> str:
 def comparison(results: Results) -> str:
     """Return the comparison with the peer as a table of Markdown."""
     then = results.kept.get(PEER, results.machine)
-    out = [f"Measured {then.get('when', '?')} at commit {then.get('commit', '?')}: medians, and the lowest and highest value.", ""]
+    rounds = len(results.peer.get(f"{POWER.id}/{OURS}", ()))
+    out = [f"Measured {then.get('when', '?')} at commit {then.get('commit', '?')}; rounds: {rounds}. Medians, with the lowest and highest value.", ""]
     out += [f"| | {' | '.join(SIDES.values())} | ratio (target) | |", f"|---|{'---|' * len(SIDES)}---|---|"]
     out += [f"| {row.title} | {' | '.join(row.sides)} | {row.ratio} | {row.verdict} |" for row in peer.rows(results.peer)]
     return "\n".join(out) + "\n"

@@ -99,9 +99,9 @@ def _outage(found: Found, fault: Fault) -> Row:
         return row
     if ours and isinf(ours.median):
         return row._replace(verdict=SHORT)
-    ratio, verdict = _against(
-        [ours.median] if ours else [], [peer.at_least] if peer else [], "<=", fault.target, fault.aim
-    )
+    # A peer that never comes back is set up wrongly, and no measure.
+    usable = [peer.median] if peer and not isinf(peer.median) else []
+    ratio, verdict = _against([ours.median] if ours else [], usable, "<=", fault.target, fault.aim)
     return row._replace(ratio=ratio, verdict=verdict)
 
 

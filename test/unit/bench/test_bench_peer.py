@@ -89,6 +89,7 @@ def test_processor_that_waits_for_a_disk_is_not_busy() -> None:
         ([run(None)], [run(None)], "SHORT"),
         ([run(1, lost=1)], [run(10)], "SHORT"),
         ([run(1)], [], "OPEN"),
+        ([run(1)], [run(None)], "OPEN"),
     ],
 )
 def test_outage_is_judged_by_the_medians_against_the_usual_checks(ours: list, peer: list, word: str) -> None:
