@@ -13,8 +13,8 @@ from scenario.client.writer import Writer
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import failed, minions
 from scenario.lab import Lab, document
-from scenario.stage import wait_whole
 
+from bench.acts import home_of
 from bench.results import Keep
 
 # What the lab's volume and a node's own disk have room for.
@@ -48,7 +48,7 @@ def measure(lab: Lab, rounds: int, directory: Path, keep: Keep, tell: Callable[[
     """
     with saying(lab, _PILLAR):
         _apply(lab)
-        home, found = _home(lab), {"idle": {}}
+        home, found = home_of(lab), {"idle": {}}
         try:
             for size in (_SMALL, _MEGABYTES):
                 tell(f"backup: {size} MB")
@@ -60,7 +60,7 @@ def measure(lab: Lab, rounds: int, directory: Path, keep: Keep, tell: Callable[[
             keep(found | _measured(lab, home, directory, tell))
         finally:
             lab.ask(
-                _home(lab),
+                home_of(lab),
                 f"mariadb -e 'DROP DATABASE IF EXISTS hadb_bench'; {_EMPTY}",
                 timeout=_FILL_SECONDS,
             )
@@ -71,10 +71,6 @@ def _apply(lab: Lab) -> None:
     for node, states in minions(document(lab.apply())).items():
         assert not failed(states), f"{node}: {failed(states)}"
     assert "result" in lab.runner("pending", "apply=True")
-
-
-def _home(lab: Lab) -> str:
-    return wait_whole(lab).home("db-server") or lab.nodes[0]
 
 
 def _idle(lab: Lab, home: str) -> dict[str, float]:
@@ -106,7 +102,7 @@ def _downtimes(lab: Lab, directory: Path) -> dict[str, float]:
             end = writer.stop()
         assert set(writer.read().acked) <= set(writer.read_back()["ids"]), f"{command[0]} has lost writes"
         gaps.append(writer.read().longest_gap(end).seconds)
-    lab.ask(_home(lab), "rm -r /dbmnt/mysql.before-*")
+    lab.ask(home_of(lab), "rm -r /dbmnt/mysql.before-*")
     return {"restore": round(gaps[0], 1), "switchover": round(sum(gaps[1:]) / 2, 1)}
 
 

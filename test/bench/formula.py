@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -162,16 +162,21 @@ def _computed(lab: Lab) -> int:
 def _orchestrate(lab: Lab, rounds: int, found: dict[str, Any], keep: Keep, tell: Callable[[str], None]) -> None:
     for number in range(rounds):
         tell(f"formula: orchestration {number + 1} of {rounds}")
-        for name in (PING_ALL, ORCHESTRATION):
-            began = time.monotonic()
-            if name == PING_ALL:
-                document(lab.verb("salt", "--out=json", "--static", "*", "test.ping"))
-            else:
-                steps = orchestration(document(lab.orchestrate()))
-                if failed(steps) or changed(steps):
-                    raise LabError(f"hadb.orch is no no-op: {failed(steps) or changed(steps)}")
-            found["seconds"].setdefault(name, []).append(round(time.monotonic() - began, 2))
+        for name, seconds in ping_and_orchestration(lab):
+            found["seconds"].setdefault(name, []).append(seconds)
             keep(found)
+
+
+def ping_and_orchestration(lab: Lab) -> Iterator[tuple[str, float]]:
+    """Yield name and seconds of ``test.ping`` of all, then of hadb.orch. Raises LabError when that has something to do."""
+    began = time.monotonic()
+    document(lab.verb("salt", "--out=json", "--static", "*", "test.ping"))
+    yield PING_ALL, round(time.monotonic() - began, 2)
+    began = time.monotonic()
+    steps = orchestration(document(lab.orchestrate()))
+    if failed(steps) or changed(steps):
+        raise LabError(f"hadb.orch is no no-op: {failed(steps) or changed(steps)}")
+    yield ORCHESTRATION, round(time.monotonic() - began, 2)
 
 
 def _look(lab: Lab, rounds: int, found: dict[str, Any], keep: Keep, tell: Callable[[str], None]) -> None:

@@ -15,6 +15,7 @@ from scenario.wait import TooLateError, until
 
 from bench.peer import clients, figures, sysbench
 from bench.peer.clients import Attempt, Login
+from hadblab.run import run
 
 _READ_SECONDS = 120.0
 
@@ -70,16 +71,8 @@ class Crowd:
             return False
 
     def lost(self) -> int:
-        """Return how many of their commits the database does not have. Raises AssertionError when it cannot be asked."""
-        done = subprocess.run(
-            self._command("read"),
-            input=self._given,
-            capture_output=True,
-            text=True,
-            timeout=_READ_SECONDS,
-            check=False,
-        )
-        assert done.returncode == 0, f"the rows cannot be read back: {done.stderr[-1000:]}"
+        """Return how many of their commits the database does not have. Raises LabError when it cannot be asked."""
+        done = run(self._command("read"), input=self._given, timeout=_READ_SECONDS)
         return figures.lost(self.attempts(), json.loads(done.stdout))
 
     def _command(self, *words: str) -> list[str]:

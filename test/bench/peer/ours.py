@@ -9,6 +9,7 @@ from scenario.at_once import of_each
 from scenario.lab import Lab
 from scenario.stage import forget, wait_whole
 
+from bench.acts import home_of
 from bench.peer.clients import Login
 
 _UNITS = "hadb-monitor hadb-fitness pacemaker corosync"
@@ -27,7 +28,7 @@ class Ours:
         """Wait until the cluster is whole and remembers no failure; return the active node."""
         wait_whole(self._lab)
         forget(self._lab, self._lab.nodes[0])
-        return wait_whole(self._lab).home("db-server") or self._lab.nodes[0]
+        return home_of(self._lab)
 
     def switch_over(self) -> None:
         """Move the database as an operator does."""
@@ -36,8 +37,7 @@ class Ours:
 
     def sql(self, statements: str, seconds: float = _SECONDS) -> None:
         """Run statements as the server's root."""
-        active = wait_whole(self._lab).home("db-server") or self._lab.nodes[0]
-        self._lab.ask(active, f'mariadb -e "{statements}"', timeout=seconds)
+        self._lab.ask(home_of(self._lab), f'mariadb -e "{statements}"', timeout=seconds)
 
     def hot_pages(self, active: str, *, saved: bool) -> None:
         """Save the list of the buffer pool's pages, as hadb-monitor does every five minutes, or take it away."""

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import time
-
 from scenario.at_once import of_each
 from scenario.formula.pillars import refresh, saying
-from scenario.formula.salt_result import changed, failed, orchestration
-from scenario.lab import Lab, document
+from scenario.lab import Lab
+from scenario.session import build
 from scenario.stage import heal, wait_whole
 from scenario.wait import until
 
-from bench.acts import hurry
-from bench.formula_verdict import ORCHESTRATION, PING_ALL
+from bench.acts import home_of, hurry
+from bench.formula import ping_and_orchestration
 from bench.idle import wait_quiet
 
 _SECONDS = 20
@@ -33,34 +31,24 @@ def percent(looks: str) -> float:
     return round(100 * (1 - (ticks[3] + ticks[4]) / sum(ticks)), 1)
 
 
-def orchestrations(lab: Lab, rounds: int) -> dict[str, list[float]]:
-    """Return the seconds of hadb.orch and of ``test.ping``, in turns, with backups on and after two failovers.
+def orchestrations(lab: Lab, rounds: int) -> list[tuple[str, float]]:
+    """Return names and seconds of hadb.orch and of ``test.ping``, in turns, with backups on and after two failovers.
 
-    Raises AssertionError when a run has something to do.
+    Raises LabError when a run has something to do.
     """
-    found: dict[str, list[float]] = {PING_ALL: [], ORCHESTRATION: []}
     with saying(lab, {"hadb:backup": {"directory": "/backup"}}):
-        steps = orchestration(document(lab.orchestrate()))
-        assert not failed(steps), failed(steps)
+        build(lab)
         for words in (("pending", "apply=True"), ("backup",)):
             said = lab.runner(*words)
             assert "result" in said, said
         for _ in lab.nodes:
             _fail_over(lab)
         wait_quiet()
-        for _ in range(rounds):
-            began = time.monotonic()
-            document(lab.verb("salt", "--out=json", "--static", "*", "test.ping"))
-            pinged = time.monotonic()
-            steps = orchestration(document(lab.orchestrate()))
-            found[ORCHESTRATION].append(round(time.monotonic() - pinged, 2))
-            found[PING_ALL].append(round(pinged - began, 2))
-            assert not failed(steps) and not changed(steps), failed(steps) or changed(steps)
-    return found
+        return [timed for _ in range(rounds) for timed in ping_and_orchestration(lab)]
 
 
 def _fail_over(lab: Lab) -> None:
-    active = wait_whole(lab).home("db-server") or lab.nodes[0]
+    active = home_of(lab)
     lab.verb("power", active, "off")
     until(lambda: lab.status(lab.peer(active)).home("db-server") == lab.peer(active), 90, "no failover", 1.0)
     heal(lab)

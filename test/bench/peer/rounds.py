@@ -48,9 +48,8 @@ class Comparison:
 
     def measure(self, rounds: int) -> None:
         """Measure everything, and leave the cluster as it was built. Raises LabError or AssertionError."""
-        for name, seconds in rest.orchestrations(self._lab, rounds).items():
-            for one in seconds:
-                self._note(name, one)
+        for name, seconds in rest.orchestrations(self._lab, rounds):
+            self._note(name, seconds)
         self._stand.back()
         self._tell(f"peer: {sysbench.ROWS} rows, and Galera's copy of them")
         self._ours.sql(_ACCOUNTS)

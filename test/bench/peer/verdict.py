@@ -40,9 +40,7 @@ class Row(NamedTuple):
 
 
 def rows(found: Found) -> list[Row]:
-    """Return the table; nothing where the comparison was not made."""
-    if not found:
-        return []
+    """Return the table."""
     rates = {side: found.get(f"sysbench/{side}", []) for side in (*SIDES, UNWATCHED)}
     pings, runs = found.get(PING_ALL, []), found.get(ORCHESTRATION, [])
     return [
