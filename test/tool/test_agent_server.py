@@ -49,7 +49,7 @@ def test_a_probe_reads_the_program_into_memory_where_no_server_runs(db: Database
     # In one word: echo would take the -n for its own.
     (db.run / "bin/nice").write_text('#!/bin/sh\necho "$*" >>/run/nice\n')
     (db.run / "bin/nice").chmod(0o755)
-    program, certificate = "-n 19 cat /usr/sbin/mysqld", f"-n 19 /mnt/hadb/files/certificate {MADE_FOR}"
+    program, certificate = "-n 39 cat /usr/sbin/mysqld", f"-n 39 /mnt/hadb/files/certificate {MADE_FOR}"
 
     def began() -> list[str]:
         calls = db.run / "nice"
@@ -187,6 +187,30 @@ def test_silence_counts_sooner_where_the_node_is_not_the_reason(db: Database, bu
     client.write_text(f"#!/bin/sh\nprintf '{later}\\nprocs_blocked 0\\n' >/run/stat\nexec sleep 60\n")
     client.chmod(0o755)
     assert words in db.act("monitor", depth=10).stderr
+
+
+def test_a_server_that_works_on_an_overloaded_node_has_more_time(db: Database) -> None:
+    db.parameters["query_timeout"] = "2"
+    db.environment |= {"HADB_STAT": "/run/stat", "HADB_LOAD": "/run/load"}
+    (db.run / "stat").write_text("cpu  10 0 10 1000 0\ncpu0 10 0 10 1000 0\nprocs_blocked 0\n")
+    # As a child of a favoured Pacemaker.
+    favoured = ["nice", "-n", str(-15 - os.nice(0)), db.agent, "start"]
+    assert db.inside(favoured, environment("server", db.parameters)).returncode == SUCCESS
+    pid = db.started()
+    assert os.getpriority(os.PRIO_PROCESS, pid) == 0
+    # It calculates for longer than query_timeout before it answers.
+    slow = "SET STATEMENT max_statement_time = 3 FOR DO BENCHMARK(1e12, MD5(1))"
+    client = db.run / "bin/mariadb"
+    client.write_text(f"#!/bin/sh\n/usr/bin/mariadb --socket=/run/mysqld/mysqld.sock -e '{slow}'\n:\n")
+    client.chmod(0o755)
+
+    def at_load(load: int) -> int:
+        (db.run / "load").write_text(f"{load}.50 1.00 1.00 2/90 4711\n")
+        return db.does("monitor", depth=10)
+
+    assert (at_load(80), at_load(3)) == (SUCCESS, GENERIC)
+    kill(pid, signal.SIGSTOP)
+    assert at_load(80) == GENERIC
 
 
 def test_a_server_that_hung_for_a_moment_is_stopped_gently(db: Database) -> None:

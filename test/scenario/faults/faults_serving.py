@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from scenario.client.loader import loaded
-from scenario.faults.faults import PIDS, POLL, SEEN_SECONDS
+from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS
 from scenario.faults.faults_patience import ridden_out
 from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
@@ -22,6 +22,11 @@ mariadb nova -e 'CREATE OR REPLACE TABLE hadb_race (id INT PRIMARY KEY, a INT, b
 mariadb nova -e 'BEGIN; SELECT * FROM hadb_race;
 system mariadb nova -e "UPDATE hadb_race SET b = 1"
 UPDATE hadb_race SET a = 1; COMMIT; DROP TABLE hadb_race'"""
+
+_OVERLOADED = 45
+# All are logged in before the first calculates.
+_CROWD = f"""mariadb-slap --create-schema=nova --no-drop --concurrency=300 --delimiter=';' --query='DO SLEEP(5);
+SET STATEMENT max_statement_time = {_OVERLOADED} FOR DO BENCHMARK(1e12, MD5(1))'"""
 
 _SORT = """mariadb nova --execute "CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400)) SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
 ALTER TABLE hadb_sort ADD INDEX (text); DROP TABLE hadb_sort"
@@ -41,6 +46,16 @@ def block_commits(stage: Stage) -> None:
         stage.wait_told("commits stand still")
         assert "commits stand still" in lab.runner("verify")["clients"]
         stage.wait_served(time.monotonic())
+
+
+def overload(stage: Stage) -> None:
+    """Hundreds of queries want each processor: clients wait, and neither server nor node is harmed."""
+    server = stage.server(stage.active)
+    stage.lab.ask(stage.active, f"systemd-run --quiet --collect {_CROWD}")
+    time.sleep(_OVERLOADED + 10)
+    stage.wait_served(time.monotonic())
+    stage.watch(CALM)
+    assert stage.server(stage.active) == server, "the server was restarted or moved"
 
 
 def crash_without_a_peer(stage: Stage) -> None:
@@ -118,6 +133,7 @@ SCENARIOS = (
     Scenario("concurrent updates of one row", update_concurrently),
     Scenario("index larger than tmp", sort_on_disk),
     Scenario("commits stand still", block_commits, budget=2 * _LOCKED),
+    Scenario("server overloaded", overload, budget=FAILOVER),
     Scenario("crash loop without a peer", crash_without_a_peer, budget=FAILOVER, explained=("db-server",), cases=("D4",)),
     Scenario("long transaction at a switchover", switch_over_a_long_transaction, fenced=("passive",), budget=FAILOVER),
     Scenario("hot pages after a power cut", start_warm, fenced=("active",), budget=FAILOVER, cases=("A1",)),
