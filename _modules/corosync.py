@@ -178,7 +178,7 @@ def _judge(text: str) -> None:
 
 
 def write_configuration(text: str, path: str = CONFIGURATION) -> None:
-    """Check a corosync.conf and put it in place; the running Corosync does not notice.
+    """Internal. Check a corosync.conf and put it in place; the running Corosync does not notice.
 
     text
         The whole file.
@@ -197,7 +197,7 @@ def write_configuration(text: str, path: str = CONFIGURATION) -> None:
 
 
 def authkey() -> dict[str, Any] | None:
-    """Return ``{"fingerprint": sha256, "mode": 256, "root": True}`` of this node's key, ``None`` without one.
+    """Internal. Return ``{"fingerprint": sha256, "mode": 256, "root": True}`` of this node's key, ``None`` without one.
 
     CLI Example:
 
@@ -232,7 +232,7 @@ def authkey_fingerprint() -> str | None:
 
 
 def authkey_generate() -> str:
-    """Make this node's key from the kernel's random numbers and return its fingerprint.
+    """Internal. Make this node's key from the kernel's random numbers and return its fingerprint.
 
     Refused when there is a key.
 
@@ -250,7 +250,7 @@ def authkey_generate() -> str:
 
 
 def authkey_new(recipients: dict[str, str]) -> dict[str, str]:
-    """Make a key for a whole cluster and return it sealed for each node. Nothing is written.
+    """Internal. Make a key for a whole cluster and return it sealed for each node. Nothing is written.
 
     recipients
         Node -> what :func:`minion_public_key` answered there.
@@ -266,7 +266,7 @@ def authkey_new(recipients: dict[str, str]) -> dict[str, str]:
 
 
 def minion_public_key() -> str:
-    """Return the public half of this minion's own key (PEM), for :func:`authkey_export` elsewhere.
+    """Internal. Return the public half of this minion's own key (PEM), for :func:`authkey_export` elsewhere.
 
     CLI Example:
 
@@ -278,7 +278,7 @@ def minion_public_key() -> str:
 
 
 def authkey_export(recipient_pem: str) -> str:
-    """Return this node's key, sealed so that only the recipient can read it.
+    """Internal. Return this node's key, sealed so that only the recipient can read it.
 
     recipient_pem
         What :func:`minion_public_key` answered on the recipient.
@@ -298,7 +298,7 @@ def authkey_export(recipient_pem: str) -> str:
 
 @arguments.checked
 def authkey_import(sealed: str, replace: bool = False) -> str:
-    """Take over the key that another node exported for this minion; refused when this node has another one.
+    """Internal. Take over the key that another node exported for this minion; refused when this node has another one.
 
     sealed
         What :func:`authkey_export` or :func:`authkey_new` answered on the other node.
@@ -323,7 +323,7 @@ def authkey_import(sealed: str, replace: bool = False) -> str:
 
 
 def authkey_pillar_fingerprint(pillar_key: str) -> str | None:
-    """Return the SHA-256 of the key in the pillar, ``None`` when the pillar has none.
+    """Internal. Return the SHA-256 of the key in the pillar, ``None`` when the pillar has none.
 
     pillar_key
         Its place, such as ``hadb:corosync:authkey``; the value is base64.
@@ -339,7 +339,7 @@ def authkey_pillar_fingerprint(pillar_key: str) -> str | None:
 
 
 def authkey_from_pillar(pillar_key: str) -> str:
-    """Write the key from the pillar and return its fingerprint.
+    """Internal. Write the key from the pillar and return its fingerprint.
 
     pillar_key
         Its place, such as ``hadb:corosync:authkey``; the value is base64.
@@ -361,7 +361,7 @@ def authkey_from_pillar(pillar_key: str) -> str:
 
 
 def authkey_secure() -> None:
-    """Make this node's key readable by root only.
+    """Internal. Make this node's key readable by root only.
 
     CLI Example:
 

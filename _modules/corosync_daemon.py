@@ -1,17 +1,16 @@
-"""Ask and steer the Corosync that runs on this node, as ``corosync.status``, ``corosync.reload``, ...
-
-The second half of the module ``corosync``: Salt's loader joins files of one virtual name.
-"""
+"""Ask and steer the Corosync that runs on this node, as ``corosync.status``, ``corosync.reload``, ..."""
 
 import hashlib
+import socket
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import salt.utils.path
 
-from hadb_core.corosync import corosync_conf, corosync_plan, corosync_runtime
+from hadb_core.corosync import corosync_conf, corosync_plan, corosync_ready, corosync_runtime
 from hadb_core.errors import CommandFailed, Refused, Unreadable
+from hadb_core.pillar import interfaces
 from hadb_core.process import Result, run
 
 __virtualname__ = "corosync"
@@ -25,7 +24,7 @@ def __virtual__() -> str:
 
 
 def installed() -> bool:
-    """Return whether the program ``corosync`` is there.
+    """Internal. Return whether the program ``corosync`` is there.
 
     CLI Example:
 
@@ -182,3 +181,45 @@ def _run(argv: list[str], answers: tuple[int, ...] = (0,)) -> Result:
         raise CommandFailed(argv, 127, err=f"{argv[0]} is not installed")
     # A hanging Corosync hangs its tools; 30 s is ten token times at the default of 3 s.
     return run(__salt__["cmd.run_all"], argv, answers=answers, timeout=30)
+
+
+def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
+    """Internal. Return what is wrong with the links between the nodes, for the proof "takeover".
+
+    document
+        The merged settings, as ``hadb.document`` returns them.
+
+    ``[{"found": ..., "remedy": ..., "warning": True}]``: links that are down by number, interface and address, and changes
+    of corosync.conf that wait for a restart. Nothing means that all is well, or that Corosync does not run here.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call corosync.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
+    """
+    membership = __salt__["corosync.membership"]()
+    if not membership["running"]:
+        return []
+    here = socket.gethostname()
+    peer = next(name for name in document["nodes"] if name != here)
+    names = corosync_ready.interfaces(interfaces.heartbeat(document, here))
+    return list(corosync_ready.unfit(membership, __salt__["corosync.pending"](), names, peer))
+
+
+def saved() -> dict[str, str | None]:
+    """Internal. Return the SHA-256 of what Corosync will start with: ``{"corosync.conf": ..., "authkey": ...}``.
+
+    Both have to be the same on both nodes, or a node that restarts cannot join.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' corosync.saved
+    """
+    text = __salt__["corosync.configuration"]()
+    return {
+        "corosync.conf": None if text is None else hashlib.sha256(text.encode()).hexdigest(),
+        "authkey": __salt__["corosync.authkey_fingerprint"](),
+    }

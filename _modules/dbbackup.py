@@ -28,8 +28,8 @@ from hadb_core.backup import (
     trial,
 )
 from hadb_core.backup.progress import teller
+from hadb_core.effects import attributes, turn
 from hadb_core.errors import NotReady
-from hadb_core.orch import turn
 
 __virtualname__ = "dbbackup"
 
@@ -162,7 +162,7 @@ def prove(path: str, config: str = CONFIG) -> bool:
 
 
 def logged(directory: str, log: dict[str, Any], datadir: str = DATADIR) -> str:
-    """Return up to when this node has the binlogs that go on from a backup, as ISO time; else nothing.
+    """Internal. Return up to when this node has the binlogs that go on from a backup, as ISO time; else nothing.
 
     directory, datadir
         As for :func:`catalog`.
@@ -182,7 +182,7 @@ def logged(directory: str, log: dict[str, Any], datadir: str = DATADIR) -> str:
 
 
 def unsaved(socket: str = SOCKET) -> list[str]:
-    """Return why the binlog of this node's database is not archived, and what to do; nothing where it is.
+    """Internal. Return why the binlog of this node's database is not archived, and what to do; nothing where it is.
 
     socket
         The server's local socket.
@@ -197,13 +197,13 @@ def unsaved(socket: str = SOCKET) -> list[str]:
         return []
     if not instance.running(__salt__["cmd.run_all"], socket).basename:
         return list(health.UNLOGGED[1:])
-    said = notices.asked(__salt__["cmd.run_all"], notices.BACKUP)
+    said = attributes.asked(__salt__["cmd.run_all"], notices.BACKUP)
     found = notices.read(said) if said else [notices.NO_ARCHIVER]
     return [part for one in found if one.code.startswith("archive-") for part in (one.found, one.remedy)]
 
 
 def follow(directory: str, socket: str = SOCKET) -> dict[str, str]:
-    """Tell the ``hadb-log.service`` of release 0.1.0 what to fetch, until ``state.apply hadb`` replaces it.
+    """Internal. Tell the ``hadb-log.service`` of release 0.1.0 what to fetch, until ``state.apply hadb`` replaces it.
 
     directory, socket
         As for :func:`make`.

@@ -1,7 +1,4 @@
-"""Restores: of the whole database, to any moment, or of one of its databases. What was there before is kept.
-
-A part of the module ``dbbackup``: Salt's loader joins files of one virtual name.
-"""
+"""Restores: of the whole database, to any moment, or of one of its databases. What was there before is kept."""
 
 from __future__ import annotations
 
@@ -26,8 +23,8 @@ from hadb_core.backup import (
 )
 from hadb_core.backup.progress import teller
 from hadb_core.database import db_datadir
+from hadb_core.effects import turn
 from hadb_core.errors import Refused
-from hadb_core.orch import turn
 
 __virtualname__ = "dbbackup"
 

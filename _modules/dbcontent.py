@@ -10,7 +10,8 @@ from __future__ import annotations
 import contextlib
 from typing import Any
 
-from hadb_core.database import db_client, db_facts, db_password, db_sql
+from hadb_core.database import db_facts, db_password, db_sql
+from hadb_core.effects import db_client
 from hadb_core.errors import Invalid
 from hadb_core.pillar import document
 
@@ -26,7 +27,7 @@ def __virtual__() -> str:
 def content(
     flavour: str, socket: str = SOCKET, password_keys: dict[str, str] | None = None
 ) -> dict[str, Any]:
-    """Return ``{"databases": {...}, "accounts": {"nova@%": {"plugin", "password", "open", "grants"}}}``.
+    """Internal. Return ``{"databases": {...}, "accounts": {"nova@%": {"plugin", "password", "open", "grants"}}}``.
 
     flavour, socket
         ``mariadb`` or ``mysql``, and the server's local socket.
@@ -53,7 +54,7 @@ def content(
 
 
 def password_set(key: str) -> bool:
-    """Return whether the pillar has a password at ``key``; the password itself is not returned.
+    """Internal. Return whether the pillar has a password at ``key``; the password itself is not returned.
 
     key
         Words with colons: ``hadb:database:accounts:nova:password``.
@@ -120,7 +121,7 @@ def grants(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 def database_create(
     name: str, charset: str = "", collation: str = "", flavour: str = "mariadb", socket: str = SOCKET
 ) -> None:
-    """Make a database.
+    """Internal. Make a database.
 
     name
         Its name.
@@ -141,7 +142,7 @@ def database_create(
 def database_alter(
     name: str, charset: str = "", collation: str = "", flavour: str = "mariadb", socket: str = SOCKET
 ) -> None:
-    """Change the character set that tables made later get.
+    """Internal. Change the character set that tables made later get.
 
     name
         Its name.
@@ -162,7 +163,7 @@ def database_alter(
 def account_create(
     name: str, host: str, password_key: str, flavour: str = "mariadb", socket: str = SOCKET
 ) -> None:
-    """Make an account whose password is at ``password_key`` in the pillar.
+    """Internal. Make an account whose password is at ``password_key`` in the pillar.
 
     name, host
         The account: ``nova`` and a pattern of hosts such as ``%``.
@@ -184,7 +185,7 @@ def account_create(
 def account_password(
     name: str, host: str, password_key: str, flavour: str = "mariadb", socket: str = SOCKET
 ) -> None:
-    """Give an account the password at ``password_key`` in the pillar. Sessions that are open stay open.
+    """Internal. Give an account the password at ``password_key`` in the pillar. Sessions that are open stay open.
 
     name, host, password_key
         As in :func:`account_create`.
@@ -204,7 +205,7 @@ def account_password(
 def grant(
     name: str, host: str, database: str, privileges: list[str], flavour: str = "mariadb", socket: str = SOCKET
 ) -> None:
-    """Give an account privileges on one database (``*``: on all).
+    """Internal. Give an account privileges on one database (``*``: on all).
 
     name, host
         As in :func:`account_create`.
@@ -226,7 +227,7 @@ def grant(
 
 
 def complete(steps: list[list[Any]], socket: str = SOCKET) -> None:
-    """Carry out several of the functions above by one call of the client; it ends at the first that fails.
+    """Internal. Carry out several of the functions above by one call of the client; it ends at the first that fails.
 
     steps
         Pairs of a function's name and its arguments, ``["grant", {"name": "nova", "host": "%", ...}]``.

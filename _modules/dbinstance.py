@@ -19,7 +19,8 @@ import time
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_client, db_datadir, db_facts, db_pending, db_server, db_sql
+from hadb_core.database import db_datadir, db_facts, db_pending, db_server, db_sql
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.pillar import document
 from hadb_core.process import Result, run
@@ -47,7 +48,7 @@ def _query(sql: str, socket: str) -> list[dict[str, Any]]:
 
 
 def place(datadir: str, mount_point: str) -> dict[str, Any]:
-    """Return what is at a data directory: ``{"mounted", "entries", "signs", "owner", "partial"}``.
+    """Internal. Return what is at a data directory: ``{"mounted", "entries", "signs", "owner", "partial"}``.
 
     datadir, mount_point
         The data directory, and where the volume that carries it is mounted.
@@ -74,7 +75,7 @@ def place(datadir: str, mount_point: str) -> dict[str, Any]:
 
 
 def user_id(user: str) -> int | None:
-    """Return a user's uid, ``None`` if there is no such user.
+    """Internal. Return a user's uid, ``None`` if there is no such user.
 
     user
         Its name.
@@ -92,7 +93,7 @@ def user_id(user: str) -> int | None:
 
 
 def initialise(datadir: str, flavour: str, user: str = "mysql", config: str = CONFIG) -> None:
-    """Make an instance: nobody can log in but root over the socket, there is no test database.
+    """Internal. Make an instance: nobody can log in but root over the socket, there is no test database.
 
     datadir
         Missing or empty. The instance is made beside it and renamed when complete, so a run that
@@ -153,7 +154,7 @@ def _make(draft: pathlib.Path, flavour: str, account: pwd.struct_passwd, config:
 
 
 def discard_partial(datadir: str) -> None:
-    """Remove what an interrupted :func:`initialise` left beside ``datadir``, and nothing else.
+    """Internal. Remove what an interrupted :func:`initialise` left beside ``datadir``, and nothing else.
 
     datadir
         The data directory; what lies beside it is removed, unless a process uses it (``Refused``).
@@ -201,7 +202,7 @@ def ping(socket: str = SOCKET, datadir: str = "") -> bool:
 def serve(
     datadir: str, flavour: str, socket: str = SOCKET, pid_file: str = "/run/mysqld/mysqld.pid", config: str = CONFIG
 ) -> str:
-    """Return a socket on which the instance answers; start a temporary server if none runs.
+    """Internal. Return a socket on which the instance answers; start a temporary server if none runs.
 
     The temporary server listens on a private socket only and ends by itself after half an hour,
     also when this run is killed. It is refused where the cluster manages the database.
@@ -230,7 +231,7 @@ def serve(
 
 
 def release() -> None:
-    """Shut the temporary server of :func:`serve` down cleanly, if there is one.
+    """Internal. Shut the temporary server of :func:`serve` down cleanly, if there is one.
 
     CLI Example:
 

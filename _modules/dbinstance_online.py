@@ -1,14 +1,12 @@
-"""What a running server takes without a restart: settings, the upgrade of its system tables, and a drain before its stop.
-
-A part of the module ``dbinstance``: Salt's loader joins files of one virtual name.
-"""
+"""What a running server takes without a restart: settings, the upgrade of its system tables, and a drain before its stop."""
 
 from __future__ import annotations
 
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.database import db_client, db_drain, db_pending
+from hadb_core.database import db_pending
+from hadb_core.effects import db_client, db_drain
 from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.process import run
 
@@ -26,7 +24,7 @@ def __virtual__() -> str:
 def settle(
     config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb", test: bool = False
 ) -> dict[str, Any]:
-    """Bring into force what the option file says and the running server can take while it runs.
+    """Internal. Bring into force what the option file says and the running server can take while it runs.
 
     config, socket, flavour
         As for ``pending``.

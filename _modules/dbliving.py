@@ -10,7 +10,8 @@ from typing import Any
 
 from hadb_core import files
 from hadb_core.adoption import items, of_server
-from hadb_core.database import db_client, db_config, db_content, db_datadir, db_facts, db_server
+from hadb_core.database import db_config, db_content, db_datadir, db_facts, db_server
+from hadb_core.effects import db_client
 from hadb_core.errors import Refused
 from hadb_core.process import run
 
@@ -30,7 +31,7 @@ def __virtual__() -> str:
 
 
 def server(mount_points: list[str]) -> dict[str, Any]:
-    """Return the server that runs on this node with its data on one of some filesystems, ``{}`` where none does.
+    """Internal. Return the server that runs on this node with its data on one of some filesystems, ``{}`` where none does.
 
     mount_points
         Of those filesystems.
@@ -65,7 +66,7 @@ def server(mount_points: list[str]) -> dict[str, Any]:
 
 
 def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
-    """Return what an adoption would keep, change or refuse of the running server and its accounts; a trial server is started for it.
+    """Internal. Return what an adoption would keep, change or refuse of the running server and its accounts; a trial server is started for it.
 
     document
         The merged settings, as ``hadb.document`` returns them.

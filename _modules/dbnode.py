@@ -6,15 +6,20 @@ Everything here is about one node and safe on any node at any time. The database
 
 from __future__ import annotations
 
+import datetime
 import grp
+import hashlib
 import pathlib
 import pwd
-from collections.abc import Callable
-from typing import Any
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any, cast
 
 from hadb_core import files
-from hadb_core.database import db_apparmor, db_node
-from hadb_core.errors import Unreadable
+from hadb_core.database import db_config, db_fitness, db_node
+from hadb_core.effects import db_client, places
+from hadb_core.errors import NotReady, Refused, Unreadable
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, started_by
 
@@ -24,7 +29,9 @@ _RUNNING = pathlib.Path("/run/systemd/system")  # exists while systemd runs, sd_
 # Pacemaker gives it to each unit that it starts, until it stops it (lib/services/systemd.c).
 _OF_PACEMAKER = "50-pacemaker.conf"
 _UNITS = pathlib.Path("/etc/systemd/system")
-_APPARMOR = db_apparmor.KERNEL
+_APPARMOR = places.KERNEL
+_CERTIFICATES = ("ssl_cert", "ssl_ca")
+_SOCKETS = ("/proc/net/tcp", "/proc/net/tcp6")
 
 
 def __virtual__() -> str:
@@ -32,7 +39,7 @@ def __virtual__() -> str:
 
 
 def identities(wanted: dict[str, Any] | None = None) -> dict[str, Any]:
-    """Return the accounts of this node: ``{"users": {name: [uid, gid]}, "groups": {name: gid}}``.
+    """Internal. Return the accounts of this node: ``{"users": {name: [uid, gid]}, "groups": {name: gid}}``.
 
     wanted
         ``name``, ``group``, ``uid`` and ``gid`` of an account to ask for as well: a directory service need not list its own.
@@ -54,7 +61,7 @@ def identities(wanted: dict[str, Any] | None = None) -> dict[str, Any]:
 
 
 def group_add(name: str, gid: int) -> None:
-    """Make a system group with this id.
+    """Internal. Make a system group with this id.
 
     name, gid
         The group and its number; ``CommandFailed`` when either is taken.
@@ -69,7 +76,7 @@ def group_add(name: str, gid: int) -> None:
 
 
 def user_add(name: str, uid: int, gid: int, home: str) -> None:
-    """Make a system user with these ids that nobody can log in as. ``home`` is not created.
+    """Internal. Make a system user with these ids that nobody can log in as. ``home`` is not created.
 
     name, uid, gid, home
         The user, its number, its group's number, its home directory.
@@ -100,7 +107,7 @@ def user_add(name: str, uid: int, gid: int, home: str) -> None:
 
 
 def units(names: list[str] | None = None) -> dict[str, dict[str, bool]]:
-    """Return ``{unit: {"masked": bool, "active": bool}}`` of the units that can start a server.
+    """Internal. Return ``{unit: {"masked": bool, "active": bool}}`` of the units that can start a server.
 
     names
         Units; all that hadb knows of unless given. A unit need not exist.
@@ -119,7 +126,7 @@ def units(names: list[str] | None = None) -> dict[str, dict[str, bool]]:
 
 
 def unit_of_cluster() -> dict[str, Any]:
-    """Return whether Pacemaker starts the database by a systemd unit, as in pairs that were built by hand.
+    """Internal. Return whether Pacemaker starts the database by a systemd unit, as in pairs that were built by hand.
 
     ``{"needed": the unit by which it would start it now, or "", "started": whether it has started what runs}``.
 
@@ -137,7 +144,7 @@ def unit_of_cluster() -> dict[str, Any]:
 
 
 def mask(unit: str | list[str]) -> None:
-    """Keep systemd from starting a unit, also one that is not installed yet. A running one goes on.
+    """Internal. Keep systemd from starting a unit, also one that is not installed yet. A running one goes on.
 
     unit
         Its name: ``mariadb.service``. Or a list of several: after each call systemd reads all that it knows again.
@@ -152,7 +159,7 @@ def mask(unit: str | list[str]) -> None:
 
 
 def apparmor_facts(flavour: str) -> dict[str, Any]:
-    """Return AppArmor's files: ``{"enabled": bool, "profiles": {name: text}, "local": text}``.
+    """Internal. Return AppArmor's files: ``{"enabled": bool, "profiles": {name: text}, "local": text}``.
 
     flavour
         ``mariadb`` or ``mysql``.
@@ -163,11 +170,11 @@ def apparmor_facts(flavour: str) -> dict[str, Any]:
 
         salt 'db*' dbnode.apparmor_facts mysql
     """
-    return db_apparmor.facts(flavour, _APPARMOR)
+    return places.apparmor(flavour, _APPARMOR)
 
 
 def apparmor_permit(path: str, text: str, profile: str) -> None:
-    """Write a local AppArmor file and load the profile that reads it, if there is one.
+    """Internal. Write a local AppArmor file and load the profile that reads it, if there is one.
 
     Loading a profile again changes what a running server may do; it does not restart it.
 
@@ -189,7 +196,7 @@ def apparmor_permit(path: str, text: str, profile: str) -> None:
 
 
 def read(path: str) -> str | None:
-    """Return a file's text, ``None`` if it does not exist.
+    """Internal. Return a file's text, ``None`` if it does not exist.
 
     path
         The file.
@@ -204,7 +211,7 @@ def read(path: str) -> str | None:
 
 
 def write(path: str, text: str) -> None:
-    """Replace a file that everybody may read (0644, root) at once: readers see the old or the new text.
+    """Internal. Replace a file that everybody may read (0644, root) at once: readers see the old or the new text.
 
     path, text
         The file and all that it shall hold.
@@ -241,3 +248,130 @@ def _states(units: list[str]) -> list[str]:
     if len(states) != len(units):
         raise Unreadable("systemctl show", f"{len(states)} answers for {len(units)} units")
     return states
+
+
+def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
+    """Internal. Return every reason why this node could not run the database server, for the proof "takeover".
+
+    document
+        The merged settings, as ``hadb.document`` returns them.
+
+    ``[{"found": ..., "remedy": ..., "warning": True}]``: no server, an option file that it refuses, an account with
+    other ids, AppArmor, a port that another program has, another release or time zone than the running database has, certificates that expire.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call dbnode.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
+    """
+    database = document["database"]
+    try:
+        db_client.server(database["flavour"], database["binary"])
+    except NotReady as error:
+        return [db_fitness.reason(error.reason, error.remedy)]
+    return [
+        *_config(database),
+        *_account(database["user"]),
+        *db_fitness.confined(
+            database,
+            document["backup"].get("directory", ""),
+            __salt__["dbnode.apparmor_facts"](database["flavour"]),
+        ),
+        *_port(database),
+        *_running(document),
+    ]
+
+
+def certificates(config: str) -> dict[str, str]:
+    """Internal. Return whom the server's certificates make clients trust: the issuer of its own, and a digest of its authorities'.
+
+    config
+        The server's option file. Empty where it names none.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' dbnode.certificates /etc/hadb/my.cnf
+    """
+    return {
+        name: _certificate(path).issuer.rfc4514_string()
+        if name == "ssl_cert"
+        else hashlib.sha256(Path(path).read_bytes()).hexdigest()
+        for name, path in _certificates(files.read(config) or "")
+    }
+
+
+def _config(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    path = database["config_file"]
+    text = files.read(path)
+    if text is None:
+        yield db_fitness.reason(
+            f"option file {path} is missing", "run `state.apply hadb.database` on this node"
+        )
+        return
+    if database["user"]["name"] not in __salt__["dbnode.identities"](database["user"])["users"]:
+        return  # as nobody else can it be asked
+    found = __salt__["dbtrial.faults"](
+        text, database["flavour"], database["binary"], database["settings"], start=False
+    )
+    for fault in found:
+        yield db_fitness.reason(fault, "correct the pillar, then run `state.apply hadb` on this node")
+    for name, value in _certificates(text):
+        yield from db_fitness.certificate(
+            name, value, _end(value), datetime.datetime.now(datetime.timezone.utc)
+        )
+
+
+def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    there = __salt__["dbnode.identities"](user)
+    wanted = db_node.Identity(user["name"], user["group"], user["uid"], user["gid"], user["home"])
+    try:
+        if db_node.plan_identity(there["users"], there["groups"], wanted):
+            yield db_fitness.reason(
+                f"user {wanted.name} is missing", "run `state.apply hadb.database` on this node"
+            )
+    except Refused as error:
+        yield db_fitness.reason(error.reason, error.remedy)
+
+
+def _port(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    # Where the instance is, its own server listens.
+    if places.has_instance(Path(database["datadir"])):
+        return
+    taken = list(db_fitness.taken(database["port"], [files.read(table) or "" for table in _SOCKETS]))
+    if taken and __salt__["dbinstance.ping"](database["socket"]):
+        yield db_fitness.removed(database["datadir"])
+    else:
+        yield from taken
+
+
+def _running(document: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Compare with the database that runs, here or on the other node; where none runs there is nothing to compare with."""
+    login = db_fitness.login(document)
+    there: dict[str, Any] = __salt__["dbinstance.reachable"](*login, timeout=2) if login else {"ok": False}
+    if there["ok"]:
+        # The client is of the same release; a process with the server's name would look like a second server.
+        installed = run(__salt__["cmd.run_all"], [db_client.program(), "--version"]).out
+        yield from db_fitness.other_release(installed, there["version"])
+        time.tzset()  # a minion goes on with the zone that it began with
+        yield from db_fitness.other_clock(time.localtime().tm_gmtoff, there)
+
+
+def _certificates(text: str) -> Iterator[tuple[str, str]]:
+    """Yield setting and file of each certificate that an option file names and that is there."""
+    for name, value in db_config.of_server(text).items():
+        if name in _CERTIFICATES and Path(value).is_file():
+            yield name, value
+
+
+def _end(path: str) -> datetime.datetime:
+    return cast("datetime.datetime", _certificate(path).not_valid_after).replace(tzinfo=datetime.timezone.utc)
+
+
+def _certificate(path: str) -> Any:
+    """Return the first certificate in a file."""
+    from cryptography import x509  # comes with Salt; loaded only where the site has certificates
+
+    return x509.load_pem_x509_certificate(Path(path).read_bytes())

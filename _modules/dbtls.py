@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_client, db_tls
+from hadb_core.database import db_tls
+from hadb_core.effects import db_client
 from hadb_core.errors import Invalid
 from hadb_core.pillar import document
 
@@ -60,7 +61,7 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
 
 
 def install(group: str = "mysql") -> None:
-    """Put what ``hadb:database:tls`` says into ``/etc/hadb/tls``, unchecked.
+    """Internal. Put what ``hadb:database:tls`` says into ``/etc/hadb/tls``, unchecked.
 
     group
         The server's, which alone may read the key besides root.

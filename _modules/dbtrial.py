@@ -19,7 +19,6 @@ from typing import Any
 
 from hadb_core import files
 from hadb_core.database import (
-    db_client,
     db_config,
     db_facts,
     db_fitness,
@@ -29,10 +28,10 @@ from hadb_core.database import (
     db_tls,
     db_trial,
 )
+from hadb_core.effects import db_client, places
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE
-from hadb_core.storage import storage_ready
 
 __virtualname__ = "dbtrial"
 
@@ -56,7 +55,7 @@ def faults(
     start: bool = True,
     path: str = CONFIG,
 ) -> list[str]:
-    """Return why a server would not start on this node with an option file, one sentence each; empty if it would.
+    """Internal. Return why a server would not start on this node with an option file, one sentence each; empty if it would.
 
     text
         The whole option file.
@@ -105,7 +104,7 @@ def faults(
 
 
 def variables(document: dict[str, Any]) -> dict[str, str]:
-    """Return the variables of a trial server that is started with what the pillar says; ``Refused`` where it does not start.
+    """Internal. Return the variables of a trial server that is started with what the pillar says; ``Refused`` where it does not start.
 
     document
         The merged settings, as ``hadb.document`` returns them.
@@ -160,7 +159,7 @@ def _mark(text: str, program: str) -> str:
 
 
 def of_pillar(document: dict[str, Any]) -> list[str]:
-    """Return why the server of this node would not start with what the pillar says, before any file is written.
+    """Internal. Return why the server of this node would not start with what the pillar says, before any file is written.
 
     document
         The merged settings, as ``hadb.document`` returns them.
@@ -171,7 +170,7 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
 
     .. code-block:: bash
 
-        salt 'db*' dbtrial.of_pillar "$(salt-call --local --out json hadb.document)"
+        salt-call dbtrial.of_pillar "$(salt-call --out=json hadb.document | jq -c .local)"
     """
     database = document["database"]
     text = db_config.render(db_config.of_pillar(database))
@@ -201,12 +200,12 @@ def _absent(datadir: pathlib.Path) -> str:
     """Return where the volume would be mounted, if it is not."""
     if not datadir.is_dir():
         return str(datadir.parent)
-    return "" if storage_ready.is_on_volume(datadir) else str(datadir)
+    return "" if places.is_on_volume(datadir) else str(datadir)
 
 
 def _is_made(datadir: pathlib.Path) -> bool:
     """Return whether there is an instance: on the volume, or on the other node by what the cluster manages."""
-    return storage_ready.has_instance(datadir) or f'"{datadir}"' in (files.read(CIB_FILE) or "")
+    return places.has_instance(datadir) or f'"{datadir}"' in (files.read(CIB_FILE) or "")
 
 
 def _zone_is_known(zone: str, chosen: dict[str, str], path: str) -> bool:

@@ -149,7 +149,7 @@ def document():
 
 def interfaces():
     """
-    Return what this node calls each interface that the pillar names, as ``{"eth2": "ens2f0"}``.
+    Internal. Return what this node calls each interface that the pillar names, as ``{"eth2": "ens2f0"}``.
 
     CLI Example:
 
@@ -181,7 +181,7 @@ def faults():
 
 def this_run():
     """
-    Return what the nodes have to be told for this run: ``saltenv`` unless it is ``base``, and a ``pillar`` that was given for it.
+    Internal. Return what the nodes have to be told for this run: ``saltenv`` unless it is ``base``, and a ``pillar`` that was given for it.
 
     CLI Example:
 
@@ -273,7 +273,7 @@ def _codes(code):
 
 def duty():
     """
-    Return whether the once-only steps are this node's job: ``{"here": bool, "reason": str}``.
+    Internal. Return whether the once-only steps are this node's job: ``{"here": bool, "reason": str}``.
 
     CLI Example:
 
@@ -297,7 +297,7 @@ def _owner(vg):
 
 def lacking():
     """
-    Return what this node still lacks until it is part of the cluster, as sentences.
+    Internal. Return what this node still lacks until it is part of the cluster, as sentences.
 
     CLI Example:
 
@@ -325,7 +325,7 @@ def lacking():
 
 def half_installed():
     """
-    Return whether an installation was interrupted, so that dpkg refuses to go on by itself.
+    Internal. Return whether an installation was interrupted, so that dpkg refuses to go on by itself.
 
     CLI Example:
 

@@ -1,8 +1,9 @@
-"""What a new site's pillar can be written from, seen on this node without one. A part of the module ``hadb``: Salt's loader joins files of one virtual name."""
+"""What a pillar can be written from, seen without one: a blank node, or a cluster built by hand."""
 
 from __future__ import annotations
 
 import contextlib
+import grp
 import ipaddress
 import json
 import pwd
@@ -12,9 +13,15 @@ import time
 from pathlib import Path
 from typing import Any
 
+from hadb_core import files
+from hadb_core.adoption import items, of_cluster, of_corosync, of_server
+from hadb_core.corosync import corosync_conf
 from hadb_core.database import db_memory
+from hadb_core.effects import forecast
+from hadb_core.pacemaker import cib_wanted
 from hadb_core.pillar import discovery
 from hadb_core.process import run
+from hadb_core.storage import lvm_report, storage_ready
 
 __virtualname__ = "hadb"
 
@@ -26,6 +33,8 @@ _EVERYBODY, _MARK = b"\xff" * 6, b"hadb looks for the other end:"
 _ETHERNET = "1"  # ARPHRD_ETHER
 _PAUSE = 0.5  # s between two calls down a cable
 _LARGEST = 1600
+_USER = "mysql"
+_MOUNTS = "/proc/self/mounts"
 
 
 def __virtual__() -> str:
@@ -34,7 +43,7 @@ def __virtual__() -> str:
 
 def surroundings(seconds: int = 10) -> dict[str, Any]:
     """
-    Return what this node has that the pillar will have to say: its address, cables, shared LUNs, BMC and memory.
+    Internal. Return what this node has that the pillar will have to say: its address, cables, shared LUNs, BMC and memory.
 
     seconds
         For how long it calls down its cables. The other node has to do the same meanwhile, to be heard.
@@ -166,3 +175,95 @@ def _bmc() -> str:
     """Return the address of this node's own BMC, ``""`` where the system does not know it."""
     address = __salt__["ipmitool.local_address"]()
     return "" if address in (None, "0.0.0.0") else str(address)  # noqa: S104
+
+
+def living() -> dict[str, Any]:
+    """
+    Internal. Return the cluster, the volume groups and the server's options of a node that hadb did not build; no pillar is needed.
+
+    ``objects`` (as in ``pacemaker.configuration``, secrets hidden), ``corosync`` (its file), ``luns`` (WWID and volume group),
+    ``addresses`` (what the host names in that file stand for here), ``server`` (``dbliving.server``), its ``options`` (nothing
+    where it does not run), ``types`` (of the cluster's filesystems that are mounted here) and ``user`` (the server's account).
+    ``salt-run hadb.discover db1 db2`` makes a pillar of it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' hadb.living
+    """
+    objects = __salt__["pacemaker.configuration"]()["objects"]
+    points = [
+        facts["param directory"].rstrip("/") for facts in objects.values() if "param directory" in facts
+    ]
+    server, text = __salt__["dbliving.server"](points), __salt__["corosync.configuration"]()
+    options, mounts = server.get("options", {}), files.text(_MOUNTS)
+    return {
+        "objects": objects,
+        "corosync": text,
+        "addresses": _addresses(text or ""),
+        "luns": {lun["wwid"]: lun["pv"]["vg"] for lun in __salt__["halvm.luns"]() if lun["pv"]},
+        "server": server,
+        "options": options,
+        "types": {point: kind for point in points if (kind := storage_ready.mounted_type(mounts, point))},
+        "user": _account(options.get("user") or _USER),
+    }
+
+
+def adoption() -> dict[str, list[str]]:
+    """
+    Internal. Return what an adoption would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
+
+    The CIB, corosync.conf and whether the server takes the pillar's settings; where the database runs also its mount, variables and
+    accounts. Nothing is changed.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' hadb.adoption
+    """
+    settings = __salt__["hadb.document"]()
+    storage, cib = settings["storage"], forecast.cib(__salt__["cmd.run_all"])
+    faults = __salt__["hadb.facts"](["settings"])["settings"]
+    found = [
+        *of_cluster.items(cib, cib_wanted.wanted(settings)),
+        *of_corosync.items(__salt__["corosync.configuration"]() or "", settings),
+        *(
+            items.refused(socket.gethostname(), None, one)
+            for one in (faults.values() if isinstance(faults, dict) else faults)
+        ),
+    ]
+    if not __salt__["halvm.occupant"](storage["filesystem"]["mount_point"]):
+        return items.by_fate(found)
+    devices = (
+        f"/dev/{storage['vg']}/{storage['lv']}",
+        f"/dev/mapper/{lvm_report.dm_name(storage['vg'], storage['lv'])}",
+    )
+    found += of_server.mount(files.text(_MOUNTS), storage, devices)
+    return items.joined({"node": items.by_fate(found), "server": __salt__["dbliving.adoption"](settings)})
+
+
+def _addresses(text: str) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {}
+    for path, name in corosync_conf.flatten(corosync_conf.parse(text)).items():
+        if path.endswith("_addr"):
+            with contextlib.suppress(OSError):
+                found[name] = [
+                    str(one[4][0]) for one in socket.getaddrinfo(name, None, type=socket.SOCK_DGRAM)
+                ]
+    return found
+
+
+def _account(name: str) -> dict[str, Any]:
+    try:
+        known = pwd.getpwnam(name)
+    except KeyError:
+        return {}
+    return {
+        "name": known.pw_name,
+        "group": grp.getgrgid(known.pw_gid).gr_name,
+        "uid": known.pw_uid,
+        "gid": known.pw_gid,
+        "home": known.pw_dir,
+    }

@@ -43,7 +43,7 @@ def ask(
     quick: bool = False,
 ) -> dict[str, dict[str, Any]]:
     """
-    Call a function on both nodes' minions and return every answer and every error by node.
+    Internal. Call a function on both nodes' minions and return every answer and every error by node.
 
     function, arg, kwarg
         What to call.
@@ -89,7 +89,7 @@ def ask(
 
 def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any]]:
     """
-    Return what both nodes know about the given topics: ``{node: {topic: ...}}``, see ``hadb.facts``.
+    Internal. Return what both nodes know about the given topics: ``{node: {topic: ...}}``, see ``hadb.facts``.
 
     topics, quick
         As for ``hadb.facts`` and ``hadb_master.ask``.
@@ -126,7 +126,7 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
 
 def prepare(nodes: Mapping[str, str] | None = None) -> dict[str, Any]:
     """
-    Bring the modules and the pillar of both minions up to date, and tell what is older than the master's file server.
+    Internal. Bring the modules and the pillar of both minions up to date, and tell what is older than the master's file server.
 
     nodes
         As for ``hadb_master.ask``.
@@ -149,7 +149,7 @@ def prepare(nodes: Mapping[str, str] | None = None) -> dict[str, Any]:
 
 def code() -> dict[str, str]:
     """
-    Return the checksums of what minions get from the master's file server: ``{"modules/halvm.py": checksum}``.
+    Internal. Return the checksums of what minions get from the master's file server: ``{"modules/halvm.py": checksum}``.
 
     CLI Example:
 
@@ -162,7 +162,7 @@ def code() -> dict[str, str]:
 
 def older() -> str:
     """
-    Return that the master's own copy of hadb is older than its file server's, with the remedy; ``""`` when it is not.
+    Internal. Return that the master's own copy of hadb is older than its file server's, with the remedy; ``""`` when it is not.
 
     CLI Example:
 

@@ -1,4 +1,4 @@
-"""What this node's journal says of the cluster's failures. A part of the module ``hadb``: Salt's loader joins files of one virtual name."""
+"""What this node's journal says of the cluster's failures."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def __virtual__() -> str:
 
 def said(days: float = 30) -> list[list[Any]]:
     """
-    Return the lines of this node's journal, and of its server's log, that tell of outages and of their causes.
+    Internal. Return the lines of this node's journal, and of its server's log, that tell of outages and of their causes.
 
     days
         How far to look back; the journal may not reach so far.

@@ -1,4 +1,4 @@
-"""What a support case needs to know of this node, in one archive. A part of the module ``hadb``: Salt's loader joins files of one virtual name."""
+"""What a support case needs to know of this node, in one archive."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def __virtual__() -> str:
 
 def collect(hours: int = 24) -> dict[str, int]:
     """
-    Put what a support case needs to know of this node into an archive here; no secret of the pillar is in it.
+    Internal. Put what a support case needs to know of this node into an archive here; no secret of the pillar is in it.
 
     hours
         How much of the journal.
@@ -59,7 +59,7 @@ def collect(hours: int = 24) -> dict[str, int]:
 
 def collected(offset: int = 0) -> str:
     """
-    Return a part of what ``collect`` has put together, as base64; nothing behind its end.
+    Internal. Return a part of what ``collect`` has put together, as base64; nothing behind its end.
 
     offset
         Where the part begins, in bytes.

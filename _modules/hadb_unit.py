@@ -17,7 +17,7 @@ def __virtual__() -> str:
 
 
 def well(name: str, running: bool = False) -> bool:
-    """Return whether a unit starts at boot, as its files say today.
+    """Internal. Return whether a unit starts at boot, as its files say today.
 
     name
         The unit; without a suffix a service.

@@ -17,7 +17,7 @@ def __virtual__():
 
 def finish_installation():
     """
-    Finish an interrupted installation, keeping changed configuration files.
+    Internal. Finish an interrupted installation, keeping changed configuration files.
 
     What was unpacked is configured (``dpkg --configure -a``). A package that the interruption caught in the
     middle of being unpacked is unusable and even keeps apt from working; it is removed and installed again.
@@ -46,7 +46,7 @@ def finish_installation():
 
 def flush():
     """
-    Put on the disk what was written to this node's own system; the database's volume is left alone.
+    Internal. Put on the disk what was written to this node's own system; the database's volume is left alone.
 
     CLI Example:
 

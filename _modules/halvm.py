@@ -5,14 +5,17 @@ Every reader returns data or raises: what cannot be read is never reported as ab
 
 import errno
 import os
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 import salt.utils.path
 
 from hadb_core import files, resources
-from hadb_core.errors import HadbError, Refused, Unreadable
+from hadb_core.effects import lun_content, places
+from hadb_core.errors import CommandFailed, HadbError, Refused, Unreadable
 from hadb_core.process import naming_version, run
-from hadb_core.storage import block_devices, block_lun, lun_content, lvm_config, lvm_report
+from hadb_core.storage import block_devices, block_lun, lvm_config, lvm_report, lvm_site, storage_ready
 
 __virtualname__ = "halvm"
 
@@ -20,6 +23,9 @@ _CIB_FILE = resources.CIB_FILE
 _BLOCK = "/sys/class/block"
 # How often devices may come or go while they are read before that counts as a fault.
 _CHANGES = 5
+# s: LVM reads the LUNs; a path that hangs is not waited for.
+_PATIENCE = 20
+_FILESYSTEMS = "/sys/fs/ext4"
 
 
 def __virtual__():
@@ -40,7 +46,7 @@ def _stripped(path):
 
 def nodes():
     """
-    Return all block devices by kernel name: ``{name, dev, size, partition, parent, holders, dm_name, dm_uuid}``.
+    Internal. Return all block devices by kernel name: ``{name, dev, size, partition, parent, holders, dm_name, dm_uuid}``.
 
     A device that goes away meanwhile is not there.
 
@@ -204,7 +210,7 @@ def reservations(wwid):
 
 def partitions_known(lun, devices=None):
     """
-    Return the numbers of the partitions that this node's kernel has a device file for, without reading the disk.
+    Internal. Return the numbers of the partitions that this node's kernel has a device file for, without reading the disk.
 
     lun
         One of ``paths()``.
@@ -291,7 +297,7 @@ def _filesystem(group, lv, node):
 
 def occupant(mount_point):
     """
-    Return the device number of what is mounted at a directory, ``""`` for nothing.
+    Internal. Return the device number of what is mounted at a directory, ``""`` for nothing.
 
     mount_point
         The directory.
@@ -307,7 +313,7 @@ def occupant(mount_point):
 
 def managed_by_cluster(vg, mount_point):
     """
-    Return whether Pacemaker's configuration on this node owns the volume group or the mount point.
+    Internal. Return whether Pacemaker's configuration on this node owns the volume group or the mount point.
 
     Reads the CIB's file, so the answer is the same whether Pacemaker runs or not.
 
@@ -326,7 +332,7 @@ def managed_by_cluster(vg, mount_point):
 
 def vgs_in_use():
     """
-    Return the volume groups that mounted filesystems and swap of this node lie on: ``{vg: [volume, ...]}``.
+    Internal. Return the volume groups that mounted filesystems and swap of this node lie on: ``{vg: [volume, ...]}``.
 
     CLI Example:
 
@@ -335,3 +341,122 @@ def vgs_in_use():
         salt '*' halvm.vgs_in_use
     """
     return lvm_config.vgs_in_use(nodes(), _mounts(), _swaps())
+
+
+def unfit(document: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Internal. Return why the storage would keep this node from running the database if the other one were lost now.
+
+    document
+        The merged settings, as ``hadb.document`` returns them.
+
+    ``[{"found": ..., "remedy": ..., "warning": True}]``; with ``warning`` the node could run it all the same. Nothing: all
+    LUNs and paths are there, the volume group can be taken, and there is room.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call halvm.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
+    """
+    return list(storage_ready.unfit(document, readiness(document)))
+
+
+def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what a takeover needs of this node's storage.
+
+    document
+        As for ``unfit``.
+
+    ``{"luns": {wwid: {"paths": {"sda": "running"}, "multipath": name or None}}, "volume": {"exists", "missing", "system_id",
+    "hidden"} or None, "mount_point": {"foreign", "link", "entries"}, "space": [{"path", "space", "inodes"}], "errors": 0}``.
+
+    - ``luns``: a LUN that is not seen is missing; a path that is not ``running`` is dead.
+    - ``volume``: None until Pacemaker owns the volume, and while a LUN has no living path. ``missing`` counts physical
+      volumes, ``hidden`` says what in the site's lvm.conf hides a group that does not exist for LVM.
+    - ``mount_point``: ``foreign`` is a device mounted there that is not the volume, ``link`` where a symbolic link leads.
+    - ``space``: percent in use of ``/``, ``/var`` and the volume where it is mounted.
+    - ``type``: of the volume's filesystem, where it is mounted.
+    - ``errors``: how many the volume's mounted ext4 has recorded.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call halvm.readiness "$(salt-call --out=json hadb.document | jq -c .local)"
+    """
+    storage = document["storage"]
+    point = storage["filesystem"]["mount_point"]
+    luns = _luns([lun["wwid"] for lun in storage["luns"]])
+    alive = len(luns) == len(storage["luns"]) and all(
+        "running" in lun["paths"].values() for lun in luns.values()
+    )
+    owned = alive and __salt__["halvm.managed_by_cluster"](storage["vg"], point)
+    nodes = list(__salt__["halvm.nodes"]().values())
+    volume = next(
+        (node for node in nodes if node.dm_name == lvm_report.dm_name(storage["vg"], storage["lv"])), None
+    )
+    there, ours = __salt__["halvm.occupant"](point), volume.dev if volume else ""
+    mounted = bool(there) and there == ours
+    return {
+        "luns": luns,
+        "volume": _group(storage) if owned else None,
+        "mount_point": {
+            "foreign": "" if mounted else next((node.path for node in nodes if node.dev == there), there),
+            "link": places.link(point),
+            "entries": [] if there else __salt__["hastorage.directory"](point)["entries"],
+        },
+        "type": storage_ready.mounted_type(files.text("/proc/self/mounts"), point) if mounted else "",
+        "space": places.space(["/", "/var", *([point] if mounted else [])]),
+        "errors": int(files.read(Path(_FILESYSTEMS, volume.name, "errors_count")) or 0)
+        if mounted and volume
+        else 0,
+    }
+
+
+def _luns(wwids: list[str]) -> dict[str, Any]:
+    seen = __salt__["halvm.paths"](wwids)
+    checked = _checked() if any(lun["multipath"] for lun in seen) else {}
+    return {
+        lun["wwid"]: {
+            "paths": {name: checked.get(name) or _state(name) for name in lun["paths"]},
+            "multipath": lun["multipath"],
+        }
+        for lun in seen
+    }
+
+
+def _checked() -> dict[str, str]:
+    """Return the paths that multipathd found dead: it notices before the kernel does."""
+    try:
+        said = _run("multipathd", "show", "paths", "raw", "format", "%d %T", timeout=_PATIENCE).out
+    except CommandFailed:
+        return {}  # it does not run or is busy; the kernel's own word counts
+    return storage_ready.dead_paths(said)
+
+
+def _state(disk: str) -> str:
+    # Only SCSI disks have one.
+    return (files.read(f"/sys/class/block/{disk}/device/state") or "running").strip()
+
+
+def _group(storage: Mapping[str, Any]) -> dict[str, Any]:
+    argv = (
+        "lvm",
+        "vgs",
+        "--foreign",
+        "--reportformat",
+        "json",
+        "-o",
+        "vg_name,vg_systemid,vg_missing_pv_count",
+    )
+    group = storage_ready.parse_group(_run(*argv, env=lvm_report.ENV, timeout=_PATIENCE).out, storage["vg"])
+    return {**group, "hidden": "" if group["exists"] else _hidden(storage)}
+
+
+def _hidden(storage: Mapping[str, Any]) -> str:
+    wwids = [lun["wwid"] for lun in storage["luns"]] if storage["multipath"]["manage"] else []
+    try:
+        lvm_site.check(__salt__["hastorage.lvm_site"]()["lists"], wwids, storage["vg"])
+    except Refused as error:
+        return str(error)
+    return ""

@@ -1,8 +1,10 @@
-"""Enlarge physical volumes, the logical volume and its filesystem while the database runs; ``halvm_write`` makes them.
+"""Enlarge LUNs, physical volumes, the logical volume and its filesystem, and retire LUNs, while the database runs.
 
-Nothing here ever shrinks anything. Each function reads again right before it writes and raises
+Nothing here ever shrinks a volume. Each function reads again right before it writes and raises
 :class:`~hadb_core.errors.Refused` when that is not what the plan was made from.
 """
+
+from pathlib import Path
 
 from hadb_core.errors import Refused
 from hadb_core.process import run
@@ -13,6 +15,8 @@ __virtualname__ = "halvm_grow"
 
 # s: resize2fs writes the inode tables of what is new, which is many GiB on a large volume.
 _RESIZE_TIMEOUT = 3600
+_BLOCK = Path("/sys/class/block")
+_SECTOR = 512
 
 
 def __virtual__():
@@ -21,7 +25,7 @@ def __virtual__():
 
 def filesystem_size(vg, lv, fstype):
     """
-    Return the size of the filesystem on a logical volume, None when the volume is not active on this node.
+    Internal. Return the size of the filesystem on a logical volume, None when the volume is not active on this node.
 
     vg, lv
         The volume.
@@ -133,9 +137,126 @@ def _known(fstype):
     return storage_grow.RESIZE[fstype]
 
 
-def _lvm(*argv):
-    return _run(*argv, env=lvm_report.ENV)
+def _lvm(*argv, **how):
+    return _run(*argv, env=lvm_report.ENV, **how)
 
 
 def _run(*argv, **how):
     return run(__salt__["cmd.run_all"], argv, **how)
+
+
+def sizes(wwids: list[str]) -> dict[str, dict[str, int]]:
+    """
+    Return how large the array says that LUNs are, and how large this node takes them for.
+
+    wwids
+        The LUNs; one that is not seen is left out.
+
+    ``{wwid: {"array": bytes, "node": bytes}}``. The kernel asks every path that works; nothing is written.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' halvm_grow.sizes '[36001405aabbccdd00000000000000001]'
+    """
+    found = {}
+    for lun in __salt__["halvm.paths"](wwids):
+        told = [size for path in lun["paths"] if (size := _asked(path))]
+        # A map can only be as long as the shortest of its paths.
+        found[lun["wwid"]] = {"array": min(told, default=lun["size"]), "node": lun["size"]}
+    return found
+
+
+def _asked(path: str) -> int:
+    """Return the size that a path has by its array, in bytes; 0 where nobody answers."""
+    device = _BLOCK / path / "device"
+    # NVMe has neither file: its controller tells by itself.
+    if (device / "rescan").exists():
+        if (device / "state").read_text(encoding="ascii").strip() != "running":
+            return 0
+        (device / "rescan").write_text("1", encoding="ascii")
+    return int((_BLOCK / path / "size").read_text(encoding="ascii")) * _SECTOR
+
+
+def resize_map(wwid: str) -> None:
+    """
+    Internal. Let the multipath map of a LUN be as long as its paths.
+
+    wwid
+        The LUN. ``Refused`` when the map stays as it is.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' halvm_grow.resize_map 36001405aabbccdd00000000000000001
+    """
+    lun = next((one for one in __salt__["halvm.paths"]([wwid]) if one["multipath"]), None)
+    if lun is None:
+        raise Refused(
+            f"this node has no multipath map of LUN {wwid}", "`multipath -ll` shows those that it has"
+        )
+    said = _run("multipathd", "resize", "map", lun["multipath"]).out.strip()
+    if __salt__["halvm.paths"]([wwid])[0]["size"] == lun["size"]:
+        raise Refused(
+            f"the map of LUN {wwid} stays at {lun['size']} bytes: multipathd says {said!r}",
+            "`journalctl -u multipathd` on this node says why; every path has to have the new size",
+        )
+
+
+def enlarge_partition(wwid: str, vg: str) -> None:
+    """
+    Internal. Let the only partition of a LUN reach to the LUN's end; where it begins and what is on it stays.
+
+    wwid
+        The LUN.
+    vg
+        The volume group that the partition belongs to, which may be in use.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 halvm_grow.enlarge_partition 36001405aabbccdd00000000000000001 db-vg
+    """
+    found = __salt__["halvm.luns"]([wwid])
+    if not found or stage(found[0], vg) is not Stage.MEMBER or len(found[0]["partitions"]) != 1:
+        raise Refused(f"LUN {wwid} has not one partition that is a physical volume of {vg}", "run this again")
+    number = str(found[0]["partitions"][0]["number"])
+    # `--fix` moves the table's copy to the new end.
+    _run("parted", "--script", "--fix", found[0]["device"], "resizepart", number, "100%")
+    __salt__["halvm_write.reread_partitions"](wwid)
+
+
+def retire(vg: str, wwids: list[str]) -> None:
+    """
+    Move everything from LUNs to the others of their volume group, and take them out of it.
+
+    vg
+        The volume group; it has to belong to this node.
+    wwids
+        The LUNs. Nothing new is put on them from the first moment on.
+
+    The volume stays in use. It takes as long as reading and writing all that is on the LUNs; interrupted, also by a takeover, the
+    next call goes on.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 halvm_grow.retire db-vg '[36001405aabbccdd00000000000000001]'
+    """
+    luns = __salt__["halvm.luns"](wwids)
+    group = lvm_report.find_vg(__salt__["halvm.report"](), vg)
+    uuids = {lun["pv"]["uuid"] for lun in luns if lun["pv"] and lun["pv"]["vg"] == vg}
+    devices = [pv["name"] for pv in group["pvs"] if pv["uuid"] in uuids] if group else []
+    if len(devices) != len(wwids):
+        raise Refused(f"not all of {', '.join(wwids)} are physical volumes of {vg} here", "run this again")
+    _lvm("pvchange", "--allocatable", "n", *devices)
+    for device in devices:
+        if int(_lvm("pvs", "--noheadings", "--units=b", "--nosuffix", "--options=pv_used", device).out):
+            # Without a limit of time: it is the size of the LUN that counts.
+            _lvm("pvmove", "--interval=60", device, timeout=None)
+    _lvm("vgreduce", vg, *devices)
+    _lvm("pvremove", *devices)

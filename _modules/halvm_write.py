@@ -6,10 +6,10 @@ Every function that writes to a LUN names it by WWID, reads again what is on it 
 
 from pathlib import Path
 
+from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import Refused
 from hadb_core.process import run
 from hadb_core.storage import block_devices, block_lun, lvm_report, storage_size, storage_volume
-from hadb_core.storage.arrival import outstanding
 from hadb_core.storage.block_lun import Stage
 
 __virtualname__ = "halvm_write"
@@ -94,7 +94,7 @@ def partition(wwid, vg, multipath=True):
 
 def reread_partitions(wwid):
     """
-    Tell this node's kernel about the partitions that are on a LUN; changes nothing on it.
+    Internal. Tell this node's kernel about the partitions that are on a LUN; changes nothing on it.
 
     wwid
         The LUN, or a list of several. ``Refused`` when its partitions have no device files 30 s later.
@@ -206,7 +206,7 @@ def vgextend(vg, wwids, multipath=True):
 
 def no_autoactivation(vg):
     """
-    Keep the volumes of a group from being activated at boot (LVM 2.03.12 or newer).
+    Internal. Keep the volumes of a group from being activated at boot (LVM 2.03.12 or newer).
 
     vg
         The group.

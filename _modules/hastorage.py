@@ -9,6 +9,7 @@ from pathlib import Path
 import salt.utils.path
 
 from hadb_core import files
+from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import CommandFailed, HadbError, NotStarted, Refused
 from hadb_core.process import run
 from hadb_core.storage import (
@@ -20,7 +21,6 @@ from hadb_core.storage import (
     storage_volume,
 )
 from hadb_core.storage import lvm_site as lvm_site_config
-from hadb_core.storage.arrival import outstanding
 
 __virtualname__ = "hastorage"
 
@@ -47,7 +47,7 @@ def _run(*argv, **how):
 
 def text(path):
     """
-    Return a file's text, None when there is no such file.
+    Internal. Return a file's text, None when there is no such file.
 
     path
         The file.
@@ -63,7 +63,7 @@ def text(path):
 
 def directory(path):
     """
-    Return what is at a path that shall be a mount point: ``{"exists", "mounted", "entries": [name, ...], "resolved"}``.
+    Internal. Return what is at a path that shall be a mount point: ``{"exists", "mounted", "entries": [name, ...], "resolved"}``.
 
     path
         The directory. Its entries are read only where nothing is mounted; ``resolved`` is it without symbolic links.
@@ -83,7 +83,7 @@ def directory(path):
 
 def make_directory(path):
     """
-    Make a directory, and those above it.
+    Internal. Make a directory, and those above it.
 
     path
         The directory.
@@ -99,7 +99,7 @@ def make_directory(path):
 
 def outdated_initramfs(path, changing=False):
     """
-    Return the initramfs images that do not hold a file as it is: those older than it.
+    Internal. Return the initramfs images that do not hold a file as it is: those older than it.
 
     An empty list also where there is no initramfs-tools or no kernel.
 
@@ -128,7 +128,7 @@ def _kernel_of(image):
 
 def update_initramfs(images):
     """
-    Rebuild initramfs images, each named as ``/boot/initrd.img-VERSION``.
+    Internal. Rebuild initramfs images, each named as ``/boot/initrd.img-VERSION``.
 
     images
         Their paths.
@@ -145,7 +145,7 @@ def update_initramfs(images):
 
 def lvm_site(path="/etc/lvm/lvm.conf"):
     """
-    Return what the site's own ``lvm.conf`` says, without hadb's ``lvmlocal.conf``, and what this LVM knows.
+    Internal. Return what the site's own ``lvm.conf`` says, without hadb's ``lvmlocal.conf``, and what this LVM knows.
 
     ``{"lists": {"devices/filter": [...], "devices/global_filter": [...], "activation/volume_list": [...]}, "devices_file":
     bool}``; a list that is not set is missing. ``devices_file`` is whether LVM knows ``use_devicesfile``, True also where
@@ -172,7 +172,7 @@ def lvm_site(path="/etc/lvm/lvm.conf"):
 
 def write_lvmlocal(path, content):
     """
-    Replace LVM's host-local configuration, after LVM itself has read the new one without complaint.
+    Internal. Replace LVM's host-local configuration, after LVM itself has read the new one without complaint.
 
     path, content
         ``/etc/lvm/lvmlocal.conf`` and all that it shall hold. ``Refused`` when LVM complains; then nothing is changed.
@@ -199,7 +199,7 @@ def write_lvmlocal(path, content):
 
 def check_multipath_conf(path, content):
     """
-    Ask multipath what it would make of a new multipath.conf, together with the site's files in /etc/multipath/conf.d.
+    Internal. Ask multipath what it would make of a new multipath.conf, together with the site's files in /etc/multipath/conf.d.
 
     Nothing is changed. ``Refused`` when multipath complains about the file, or when another file overrules what the
     cluster depends on. Says nothing where there is no such file or no multipath-tools yet.
@@ -225,7 +225,7 @@ def check_multipath_conf(path, content):
 
 def write_multipath_conf(path, content):
     """
-    Replace multipath.conf, after multipath itself has read the new one, and let a running multipathd read it.
+    Internal. Replace multipath.conf, after multipath itself has read the new one, and let a running multipathd read it.
 
     path, content
         ``/etc/multipath.conf`` and all that it shall hold. ``Refused`` as by ``check_multipath_conf``; then nothing is changed.
@@ -252,7 +252,7 @@ def write_multipath_conf(path, content):
 
 def keeps_registrations(wwids):
     """
-    Return whether the arrays keep SCSI-3 registrations over their own power loss (APTPL), None when none can be asked.
+    Internal. Return whether the arrays keep SCSI-3 registrations over their own power loss (APTPL), None when none can be asked.
 
     wwids
         The LUNs; one that is not seen, or that does not answer, is left out.
@@ -277,7 +277,7 @@ def keeps_registrations(wwids):
 
 def start_multipathd():
     """
-    Start multipathd now and at every boot.
+    Internal. Start multipathd now and at every boot.
 
     CLI Example:
 
@@ -291,7 +291,7 @@ def start_multipathd():
 
 def make_map(wwid):
     """
-    Wait until a LUN has its multipath map; have multipathd look at all devices again when it does not come by itself.
+    Internal. Wait until a LUN has its multipath map; have multipathd look at all devices again when it does not come by itself.
 
     wwid
         The LUN, or a list of several. ``Refused`` when there is no map, nor another one of them, within 30 s.

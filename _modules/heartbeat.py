@@ -27,7 +27,7 @@ def __virtual__() -> str:
 
 
 def facts() -> dict[str, Any]:
-    """Return what is known about this node's interfaces, see :func:`hadb_core.heartbeat.heartbeat_plan.plan`.
+    """Internal. Return what is known about this node's interfaces, see :func:`hadb_core.heartbeat.heartbeat_plan.plan`.
 
     CLI Example:
 
@@ -46,7 +46,7 @@ def facts() -> dict[str, Any]:
 
 
 def check(document: dict[str, Any]) -> list[dict[str, str]]:
-    """Return why this node's ends of the direct cables cannot be configured, before anything is touched.
+    """Internal. Return why this node's ends of the direct cables cannot be configured, before anything is touched.
 
     document
         The merged settings, as ``hadb.document`` returns them.
@@ -57,7 +57,7 @@ def check(document: dict[str, Any]) -> list[dict[str, str]]:
 
     .. code-block:: bash
 
-        salt db1 heartbeat.check "$(salt-call --local --out json hadb.document)"
+        salt-call heartbeat.check "$(salt-call --out=json hadb.document | jq -c .local)"
     """
     here = socket.gethostname()
     settings = interfaces.heartbeat(document, here)
@@ -72,7 +72,7 @@ def check(document: dict[str, Any]) -> list[dict[str, str]]:
 
 
 def write_file(path: str, text: str) -> None:
-    """Put the drop-in file in place; nothing is brought up or down by it.
+    """Internal. Put the drop-in file in place; nothing is brought up or down by it.
 
     path, text
         The file and what goes into it.
@@ -87,7 +87,7 @@ def write_file(path: str, text: str) -> None:
 
 
 def up(interface: str) -> None:
-    """Bring an interface up as its file says, also when ifupdown thinks that it is up already.
+    """Internal. Bring an interface up as its file says, also when ifupdown thinks that it is up already.
 
     interface
         Its name.
@@ -103,7 +103,7 @@ def up(interface: str) -> None:
 
 
 def down(interface: str) -> None:
-    """Take an interface down as its file says.
+    """Internal. Take an interface down as its file says.
 
     interface
         Its name.
@@ -118,7 +118,7 @@ def down(interface: str) -> None:
 
 
 def link_up(interface: str) -> None:
-    """Switch an interface on that has its address but is off.
+    """Internal. Switch an interface on that has its address but is off.
 
     interface
         Its name.
@@ -133,7 +133,7 @@ def link_up(interface: str) -> None:
 
 
 def enslave(bond: str, interface: str) -> None:
-    """Put an interface (back) into a bond.
+    """Internal. Put an interface (back) into a bond.
 
     bond, interface
         Their names.
@@ -150,7 +150,7 @@ def enslave(bond: str, interface: str) -> None:
 
 
 def bond_options(bond: str, options: dict[str, str]) -> None:
-    """Set options of a bond that is up.
+    """Internal. Set options of a bond that is up.
 
     bond
         Its name.

@@ -22,7 +22,7 @@ def __virtual__() -> str:
 
 
 def passwords(wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY) -> dict[str, str | None]:
-    """Return how the password files compare with the pillar; never a password.
+    """Internal. Return how the password files compare with the pillar; never a password.
 
     wanted
         Address -> the pillar key of its password.
@@ -49,7 +49,7 @@ def passwords(wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY)
 
 
 def make_directory(directory: str = ipmi_passwords.DIRECTORY) -> None:
-    """Make the directory of the password files, for root only.
+    """Internal. Make the directory of the password files, for root only.
 
     directory
         Its path.
@@ -66,7 +66,7 @@ def make_directory(directory: str = ipmi_passwords.DIRECTORY) -> None:
 
 
 def write_password(address: str, pillar_key: str, directory: str = ipmi_passwords.DIRECTORY) -> None:
-    """Write a BMC's password from the pillar into its file, for root only.
+    """Internal. Write a BMC's password from the pillar into its file, for root only.
 
     address
         The BMC's address, also the file's name.
@@ -86,7 +86,7 @@ def write_password(address: str, pillar_key: str, directory: str = ipmi_password
 
 
 def remove_password(address: str, directory: str = ipmi_passwords.DIRECTORY) -> None:
-    """Remove the password file of a BMC that is not in the pillar any more.
+    """Internal. Remove the password file of a BMC that is not in the pillar any more.
 
     address, directory
         As in :func:`write_password`.

@@ -156,7 +156,7 @@ def configuration():
 @arguments.checked
 def plan(document, allow_restart=False):
     """
-    Return what ``apply`` would change, what Pacemaker would do then, and whether it is refused.
+    Internal. Return what ``apply`` would change, what Pacemaker would do then, and whether it is refused.
 
     document
         What ``hadb/cluster/cib.sls`` passes on, see ``hadb_core.pacemaker.cib_wanted.wanted``.
@@ -191,7 +191,7 @@ def plan(document, allow_restart=False):
 
 def objections(document):
     """
-    Return why this cluster could not take a configuration, before anything is changed.
+    Internal. Return why this cluster could not take a configuration, before anything is changed.
 
     document
         As in ``plan``.
@@ -270,7 +270,7 @@ def simulate(document=None, standby=None, online=None, lost=None, move=None, ban
 @arguments.checked
 def apply(document, allow_restart=False):
     """
-    Bring what is wanted into the CIB as one transaction: one patch, one epoch, one transition.
+    Internal. Bring what is wanted into the CIB as one transaction: one patch, one epoch, one transition.
 
     document, allow_restart
         As in ``plan``.

@@ -1,7 +1,4 @@
-"""A cluster that was built by hand is given hadb's configuration while its database runs.
-
-A part of the module ``pacemaker``: Salt's loader joins files of one virtual name.
-"""
+"""A cluster that was built by hand is given hadb's configuration while its database runs."""
 
 from __future__ import annotations
 
@@ -12,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
+from hadb_core.effects import forecast
 from hadb_core.errors import HadbError, Refused
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
@@ -34,7 +32,7 @@ def __virtual__() -> str:
 
 def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
     """
-    Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
+    Internal. Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
 
     document
         As in ``plan``.
@@ -65,7 +63,7 @@ def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
 
 def begin_adoption(document: Mapping[str, Any]) -> None:
     """
-    Put a cluster that was built by hand into maintenance mode, in which nothing is stopped, until ``adopt`` ends it.
+    Internal. Put a cluster that was built by hand into maintenance mode, in which nothing is stopped, until ``adopt`` ends it.
 
     document
         As in ``plan``.
@@ -82,13 +80,13 @@ def begin_adoption(document: Mapping[str, Any]) -> None:
     if refused:
         raise Refused(refused)
     if not _UNDER_WAY.exists():
-        files.replace(_UNDER_WAY, _query(), mode=0o600)
+        files.replace(_UNDER_WAY, _run(["cibadmin", "--query"]), mode=0o600)
     __salt__["pacemaker.maintenance"](True)
 
 
 def adopt(document: Mapping[str, Any]) -> None:
     """
-    Give a cluster that was built by hand hadb's configuration, while its database runs.
+    Internal. Give a cluster that was built by hand hadb's configuration, while its database runs.
 
     document
         As in ``plan``.
@@ -153,15 +151,11 @@ def _wait_found(service: tuple[str, ...]) -> None:
 
 
 def _predecessor(document: Mapping[str, Any]) -> Predecessor:
-    return predecessor(cib_merge.parse(_query()), cib_wanted.wanted(document))
+    return predecessor(forecast.cib(__salt__["cmd.run_all"]), cib_wanted.wanted(document))
 
 
 def _ask_anew() -> None:
     _run(["crm_resource", "--refresh", "--force"])
-
-
-def _query() -> str:
-    return _run(["cibadmin", "--query"])
 
 
 def _run(argv: list[str]) -> str:

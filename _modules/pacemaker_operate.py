@@ -1,12 +1,13 @@
 """What operators do to a Pacemaker cluster by hand, as ``pacemaker.standby``, ``pacemaker.move``, ...
 
-The second half of the module ``pacemaker``: Salt's loader joins files of one virtual name. Every verb
+Every verb
 checks the names that it is given, waits until the cluster has settled, and tells what is lacking.
 """
 
 import time
 
-from hadb_core import arguments, files, journal
+from hadb_core import arguments, files
+from hadb_core.effects import journal
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
 from hadb_core.pacemaker.cib_group import GROUP

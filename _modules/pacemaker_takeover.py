@@ -1,7 +1,4 @@
-"""Whether the other node would run the database if the active one were lost now.
-
-A part of the module ``pacemaker``: Salt's loader joins files of one virtual name.
-"""
+"""Whether the other node would run the database if the active one were lost now."""
 
 from __future__ import annotations
 
@@ -13,18 +10,20 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from hadb_core.effects import forecast
 from hadb_core.errors import HadbError
 from hadb_core.orch import takeover as summary
 from hadb_core.pacemaker import (
     cib_agents,
     cib_change,
+    cib_devices,
     cib_merge,
     cib_plan,
-    forecast,
     standstill,
     takeover_obstacles,
 )
-from hadb_core.process import run
+from hadb_core.pillar import document as documents
+from hadb_core.process import run, without
 from hadb_core.resources import CIB_FILE, GROUP, SERVER
 
 __virtualname__ = "pacemaker"
@@ -89,7 +88,7 @@ def headline() -> str:
 
 def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
     """
-    Return why Pacemaker could not run the database on this node if the other one were lost now.
+    Internal. Return why Pacemaker could not run the database on this node if the other one were lost now.
 
     document
         Not needed; every ``unfit`` of hadb is called with the merged settings.
@@ -162,3 +161,39 @@ def _cib() -> ET.Element:
 
 def _run(argv: list[str], **how: Any) -> Any:
     return run(__salt__["cmd.run_all"], argv, **how)
+
+
+def device_faults(node: str) -> list[dict[str, Any]]:
+    """
+    Internal. Return why this node could not fence another one by the devices that the pillar has for it beside its BMC.
+
+    node
+        The node that would be fenced.
+
+    The agent of each device is asked for the power, and what it says about itself is held against the pillar. ``[{"found",
+    "remedy", "warning"}]``; nothing means that all devices answer for a machine that is on, or that there are none.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.device_faults db2
+    """
+    found: list[dict[str, Any]] = []
+    for name, device in cib_devices.others(__salt__["hadb.document"](), node).items():
+        path, agent = f"hadb:nodes:{node}:fencing:{name}", device["agent"]
+        told = run(__salt__["cmd.run_all"], [agent, "-o", "metadata"])
+        known = cib_agents.metadata(told.out)["parameters"]
+        secrets = {
+            key: documents.secret(__pillar__, f"{path}:secrets:{key}") for key in device.get("secrets", {})
+        }
+        if wrong := cib_devices.faults(path, device, known):
+            found += wrong
+            continue
+        question = cib_devices.question(node, device, known, secrets)
+        asked = run(
+            __salt__["cmd.run_all"], [agent], stdin=question, answers=range(256), hide=secrets.values()
+        )
+        said = without(f"{asked.out}\n{asked.err}", secrets.values())
+        found += cib_devices.answer(path, node, asked.code, said)
+    return found

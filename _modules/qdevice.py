@@ -54,7 +54,7 @@ def status(cluster_name: str, address: str, port: int = quorum.PORT) -> dict[str
 
 
 def authority() -> str:
-    """Return the CA of the ``corosync-qnetd`` on this machine, ``""`` where there is none.
+    """Internal. Return the CA of the ``corosync-qnetd`` on this machine, ``""`` where there is none.
 
     CLI Example:
 
@@ -66,7 +66,7 @@ def authority() -> str:
 
 
 def request(cluster_name: str, ca: str) -> str:
-    """Give this node a new key for the quorum device, and return the request for its certificate, in base64.
+    """Internal. Give this node a new key for the quorum device, and return the request for its certificate, in base64.
 
     cluster_name
         The cluster's.
@@ -88,7 +88,7 @@ def request(cluster_name: str, ca: str) -> str:
 
 
 def sign(cluster_name: str, asked: str) -> str:
-    """Return a node's certificate, in base64; on the quorum device.
+    """Internal. Return a node's certificate, in base64; on the quorum device.
 
     cluster_name, asked
         The cluster's name, and what ``qdevice.request`` has returned.
@@ -104,7 +104,7 @@ def sign(cluster_name: str, asked: str) -> str:
 
 
 def accept(certificate: str) -> None:
-    """Take this node's certificate for the quorum device.
+    """Internal. Take this node's certificate for the quorum device.
 
     certificate
         What ``qdevice.sign`` has returned.
@@ -121,7 +121,7 @@ def accept(certificate: str) -> None:
 
 
 def follow() -> None:
-    """Start ``corosync-qdevice`` anew where the running Corosync has a quorum device, and end it where it has none.
+    """Internal. Start ``corosync-qdevice`` anew where the running Corosync has a quorum device, and end it where it has none.
 
     Meanwhile this node lacks the device's vote: both nodes have to be up.
 

@@ -1,4 +1,4 @@
-"""A pair that was built by hand becomes hadb's. A part of the runner ``hadb``: Salt's loader joins files of one virtual name."""
+"""A pair that was built by hand becomes hadb's."""
 
 from __future__ import annotations
 

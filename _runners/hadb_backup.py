@@ -1,7 +1,4 @@
-"""The operator's commands for backups: make one, list them, restore one.
-
-A part of the runner ``hadb``: Salt's loader joins files of one virtual name.
-"""
+"""The operator's commands for backups: make one, list them, restore one."""
 
 import contextlib
 from typing import Any

@@ -1,4 +1,4 @@
-"""A new site's pillar, written from what its two nodes tell. A part of the runner ``hadb``: Salt's loader joins files of one virtual name."""
+"""A new site's pillar, written from what its two nodes tell."""
 
 from pathlib import Path
 from typing import Any

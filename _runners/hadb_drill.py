@@ -1,4 +1,4 @@
-"""The failure rehearsed: each node loses its power once. A part of the runner ``hadb``: Salt's loader joins files of one virtual name."""
+"""The failure rehearsed: each node loses its power once."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What happened to the database, and why. A part of the runner ``hadb``: Salt's loader joins files of one virtual name."""
+"""What happened to the database, and why."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The operator's verbs that change something: a switchover, a node emptied for patches and taken back, settings brought into force.
-
-A part of the runner ``hadb``: Salt's loader joins files of one virtual name.
-"""
+"""The operator's verbs that change something: a switchover, a node emptied for patches and taken back, settings brought into force."""
 
 from typing import Any
 

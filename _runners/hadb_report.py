@@ -1,4 +1,4 @@
-"""One archive for a support case. A part of the runner ``hadb``: Salt's loader joins files of one virtual name."""
+"""One archive for a support case."""
 
 import base64
 import io

@@ -1,4 +1,4 @@
-"""Passwords that are being replaced. A part of the runner ``hadb``: Salt's loader joins files of one virtual name."""
+"""Passwords that are being replaced."""
 
 from __future__ import annotations
 

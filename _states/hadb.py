@@ -8,9 +8,10 @@ import time
 
 from hadb_core import VERSION
 from hadb_core.adoption import items
+from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
-from hadb_core.orch import due, preflight, progress, proofs, remote, turn
+from hadb_core.orch import due, preflight, progress, proofs, remote
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step

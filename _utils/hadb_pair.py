@@ -13,10 +13,11 @@ from typing import Any
 import hadb_salt
 import hadb_watch
 from hadb_core import notices, resources
+from hadb_core.effects import turn
+from hadb_core.effects.outage import Outage
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import MINION, is_error
-from hadb_core.orch import remote, turn
-from hadb_core.orch.outage import Outage
+from hadb_core.orch import remote
 from hadb_core.pillar import document as documents
 
 # Seconds until a node that was emptied has joined again and could take over.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -19,6 +19,8 @@ KINDS = {
     "_modules": ("Functions", "on a node: `salt MINION NAME`, or `salt-call NAME` there"),
     "_states": ("States", "in an SLS file"),
 }
+INTERNAL = "Internal. "
+_FOR_HADB = "What hadb's states and runners call. They keep working from release to release, but no operator needs them."
 MADE = "<!-- Made from the docstrings by tools/reference.py: `make docs`. -->"
 HEAD = f"""{MADE}
 # Reference
@@ -34,6 +36,7 @@ class Entry(NamedTuple):
     name: str
     arguments: str
     text: str
+    internal: bool
 
 
 class Part(NamedTuple):
@@ -64,7 +67,8 @@ def read(path: Path) -> Part:
             kind,
             f"{name}.{called.get(node.name, node.name)}",
             _arguments(node.args, set_to),
-            ast.get_docstring(node) or "",
+            (ast.get_docstring(node) or "").removeprefix(INTERNAL),
+            (ast.get_docstring(node) or "").startswith(INTERNAL),
         )
         for node in tree.body
         if isinstance(node, ast.FunctionDef) and not node.name.startswith("_")
@@ -127,23 +131,30 @@ def _page(name: str, parts: list[Part]) -> str:
             lines += [markdown(part.text), ""]
             if part.also:
                 lines += [f"Also under the name `{'`, `'.join(part.also)}`.", ""]
-        for entry in sorted(entry for part in these for entry in part.entries):
-            lines += [
-                f"### {entry.name}",
-                "",
-                f"`{entry.name}({entry.arguments})`",
-                "",
-                markdown(entry.text),
-                "",
-            ]
+        lines += _entries(entry for part in these for entry in part.entries if not entry.internal)
+    if internal := _entries(entry for part in parts for entry in part.entries if entry.internal):
+        lines += ["## Internal functions", "", _FOR_HADB, "", *internal]
     return "\n".join(lines)
+
+
+def _entries(entries: Iterable[Entry]) -> list[str]:
+    return [
+        f"### {entry.name}\n\n`{entry.name}({entry.arguments})`\n\n{markdown(entry.text)}\n"
+        for entry in sorted(entries)
+    ]
 
 
 def _index(parts: list[Part]) -> str:
     lines = [HEAD]
-    for kind, (title, where) in KINDS.items():
-        lines += [f"## {title}", "", f"Called {where}.", "", "| name | what |", "|---|---|"]
-        for entry in sorted(entry for part in parts if part.kind == kind for entry in part.entries):
+    entries = sorted(entry for part in parts for entry in part.entries)
+    tables = [
+        (title, f"Called {where}.", [one for one in entries if one.kind == kind and not one.internal])
+        for kind, (title, where) in KINDS.items()
+    ]
+    tables.append(("Internal functions", _FOR_HADB, [one for one in entries if one.internal]))
+    for title, words, these in tables:
+        lines += [f"## {title}", "", words, "", "| name | what |", "|---|---|"]
+        for entry in these:
             page = entry.name.partition(".")[0]
             lines.append(f"| [`{entry.name}`]({page}.md) | {_first(entry.text)} |")
         lines.append("")

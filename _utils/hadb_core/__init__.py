@@ -1,10 +1,8 @@
-"""The pure core of hadb: parse, model, validate, plan.
+"""The core of hadb: parse, model, validate, plan.
 
-Nothing in its folders imports Salt, spawns a process, opens a file or looks at
-the clock; everything is a function from values to values. The execution modules
-in ``_modules`` read and act, the states in ``_states`` compare and report. Two
-doors that they share stand beside the folders: ``process`` for commands, ``files``
-for the files that they write.
+Its folders are functions from values to values, but for three: ``effects`` has what modules and runners
+share that acts, ``backup`` and ``monitor`` are services. Beside them stand the doors to the world:
+``process`` for commands, ``files``, and ``daemon``. Nothing here imports Salt.
 """
 
 VERSION = "0.1.0"

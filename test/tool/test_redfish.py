@@ -17,7 +17,7 @@ from fence_agent import Agent, result
 from redfish_bmc import OTHER, UUID, emulator, running
 
 from documents import document
-from hadb_core.fencing import redfish
+from hadb_core.effects import redfish
 from hadb_core.fencing.ipmi_refusal import PASSWORD, SILENT, SYSTEM
 from hadb_core.pacemaker import cib_fencing
 from hadblab import redfish_bmc

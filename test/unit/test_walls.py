@@ -9,24 +9,42 @@ CORE = Path(hadb_core.__file__).parent
 DOORS = {
     "storage": set(),
     "database": set(),
-    "backup": {"database"},
+    "effects": {"storage", "database", "fencing", "pacemaker", "past"},
+    "backup": {"database", "effects"},
     "heartbeat": set(),
     "corosync": set(),
     "fencing": set(),
     "pacemaker": {"storage"},
-    "monitor": {"pacemaker", "storage", "database", "corosync"},
+    "monitor": {"pacemaker", "storage", "database", "corosync", "effects"},
     "adoption": {"pacemaker", "database", "corosync"},
     "past": set(),
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage"},
 }
 
+ACTING = {"effects", "backup", "monitor"}
+# What reaches the world: modules, and methods wherever they come from.
+WORLD = ("hadb_core.files", "hadb_core.process.run", "hadb_core.process.directly", "hadb_core.daemon", "salt",
+         "subprocess", "socket", "shutil", "fcntl", "urllib.request", "threading")
+TOUCHES = {"open", "read_text", "read_bytes", "write_text", "exists", "is_dir", "is_file", "is_mount", "iterdir",
+           "glob", "stat", "statvfs", "sleep", "monotonic", "time", "now"}
+
+
+def imported(source):
+    imports = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Import | ast.ImportFrom)]
+    return [f"{getattr(node, 'module', None) or ''}.{alias.name}".strip(".") for node in imports for alias in node.names]
+
 
 def rooms_imported(source):
     """The folders of hadb_core that a file names in its imports."""
-    imports = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Import | ast.ImportFrom)]
-    names = [f"{getattr(node, 'module', None) or ''}.{alias.name}".strip(".") for node in imports for alias in node.names]
-    return {name.split(".")[1] for name in names if name.startswith("hadb_core.")} & DOORS.keys()
+    return {name.split(".")[1] for name in imported(source) if name.startswith("hadb_core.")} & DOORS.keys()
+
+
+def effects(source):
+    """What a file imports or calls that runs a program, opens a file or looks at the clock."""
+    calls = [node.func for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Call)]
+    called = {getattr(one, "attr", "") for one in calls} | ({getattr(one, "id", "") for one in calls} & {"open"})
+    return (called & TOUCHES) | {one for one in WORLD for name in imported(source) if f"{name}.".startswith(f"{one}.")}
 
 
 def test_every_folder_is_a_known_room():
@@ -40,6 +58,12 @@ def test_no_import_crosses_a_wall():
         if (beyond := rooms_imported(path.read_text()) - DOORS.get(path.parent.name, set()) - {path.parent.name})
     }
     assert crossed == {}
+
+
+def test_the_other_rooms_are_pure():
+    pure = [path for path in CORE.glob("*/*.py") if path.parent.name not in ACTING]
+    assert {path.name: found for path in pure if (found := effects(path.read_text()))} == {}
+    assert effects("from hadb_core import files\nPath('/').exists()") == {"hadb_core.files", "exists"}
 
 
 def test_an_import_is_seen_however_it_is_written():

@@ -14,7 +14,8 @@ from pathlib import Path
 from hadb_core import files
 from hadb_core.backup import binlog, share
 from hadb_core.backup.instance import Instance
-from hadb_core.database import db_binlog, db_client
+from hadb_core.database import db_binlog
+from hadb_core.effects import db_client
 from hadb_core.errors import HadbError
 from hadb_core.process import RunAll, run
 

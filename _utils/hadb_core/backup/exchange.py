@@ -11,10 +11,11 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files, journal
+from hadb_core import files
 from hadb_core.backup import binlog, instance, timelines
 from hadb_core.backup.timelines import History, Timeline
 from hadb_core.database import db_datadir
+from hadb_core.effects import journal
 from hadb_core.errors import HadbError, Refused
 from hadb_core.resources import SERVER
 

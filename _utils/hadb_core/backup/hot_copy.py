@@ -21,7 +21,8 @@ from typing import IO, Any
 
 from hadb_core import files
 from hadb_core.backup import progress, trial
-from hadb_core.database import db_client, db_server, db_sql
+from hadb_core.database import db_server, db_sql
+from hadb_core.effects import db_client
 from hadb_core.errors import HadbError, NotReady, Unreadable
 from hadb_core.process import RunAll, run
 

@@ -14,7 +14,8 @@ from typing import Any, NamedTuple
 from hadb_core import files
 from hadb_core.backup import binlog, records, share, timelines
 from hadb_core.backup.timelines import History, Timeline
-from hadb_core.database import db_client, db_datadir
+from hadb_core.database import db_datadir
+from hadb_core.effects import db_client
 from hadb_core.process import RunAll, run
 
 RECORD = ".hadb-timeline"

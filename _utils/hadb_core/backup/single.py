@@ -11,7 +11,8 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.backup import manifest, staging, timelines, trial
-from hadb_core.database import db_client, db_sql
+from hadb_core.database import db_sql
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, HadbError, Refused
 from hadb_core.process import RunAll, run
 

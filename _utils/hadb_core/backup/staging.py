@@ -13,7 +13,8 @@ from hadb_core import files
 from hadb_core.backup import binlog, manifest, progress, share, trial
 from hadb_core.backup.continuity import Segment
 from hadb_core.backup.timelines import Backup
-from hadb_core.database import db_binlog, db_client, db_config, db_facts, db_pending, db_server
+from hadb_core.database import db_binlog, db_config, db_facts, db_pending, db_server
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, HadbError, Refused
 from hadb_core.process import RunAll, feeding
 

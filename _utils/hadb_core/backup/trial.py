@@ -11,7 +11,8 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.backup import manifest
-from hadb_core.database import db_client, db_server, db_sql, db_trial
+from hadb_core.database import db_server, db_sql, db_trial
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed
 from hadb_core.process import RunAll, run
 

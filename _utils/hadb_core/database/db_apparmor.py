@@ -10,14 +10,10 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
 
-from hadb_core import files
 from hadb_core.database import db_datadir, db_server, db_tls
 
 DIRECTORY = "/etc/apparmor.d"
-KERNEL = Path("/sys/kernel/security/apparmor")
 PROFILES: Mapping[str, str] = {"mysql": "usr.sbin.mysqld", "mariadb": "usr.sbin.mariadbd"}
 BEGIN = "# hadb: begin"
 END = "# hadb: end"
@@ -38,17 +34,6 @@ class Override:
     path: str
     text: str
     profile: str
-
-
-def facts(flavour: str, kernel: Path = KERNEL) -> dict[str, Any]:
-    """Return what ``dbnode.apparmor_facts`` does."""
-    name = PROFILES[flavour]
-    profile = Path(DIRECTORY, name)
-    return {
-        "enabled": (kernel / "profiles").exists(),
-        "profiles": {name: files.text(profile)} if profile.is_file() else {},
-        "local": files.read(Path(DIRECTORY, "local", name)) or "",
-    }
 
 
 def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "", tls: bool = False) -> list[str]:

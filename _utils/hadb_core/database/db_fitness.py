@@ -53,7 +53,7 @@ def other_release(installed: str, running: str) -> Iterator[Reason]:
 
 
 def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]) -> Iterator[Reason]:
-    """Yield that AppArmor lacks hadb's rules; ``facts`` as of :func:`hadb_core.database.db_apparmor.facts`."""
+    """Yield that AppArmor lacks hadb's rules; ``facts`` as of :func:`hadb_core.effects.places.apparmor`."""
     places = [database["socket"], database["pid_file"], database["error_log"]]
     rules = db_apparmor.rules(
         database["datadir"], places, database["config_file"], backups, "tls" in database

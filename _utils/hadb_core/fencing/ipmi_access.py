@@ -96,3 +96,8 @@ def _local(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, An
             "for": peer,
             "warning": True,
         }
+
+
+def speaks_redfish(fencing: Mapping[str, Any]) -> bool:
+    """Return whether ``hadb:fencing`` has the BMCs asked over Redfish."""
+    return fencing.get("agent") == "fence_redfish" or fencing.get("protocol") == "redfish"

@@ -8,9 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
+from hadb_core.effects import forecast
 from hadb_core.errors import HadbError
 from hadb_core.monitor.node import Node
-from hadb_core.pacemaker import cib_change, cib_plan, cib_status, forecast, takeover_obstacles
+from hadb_core.pacemaker import cib_change, cib_plan, cib_status, takeover_obstacles
 from hadb_core.process import directly, run
 from hadb_core.resources import GROUP, SERVER
 

@@ -17,7 +17,8 @@ import zlib
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from hadb_core import daemon, files, notices
+from hadb_core import daemon, files
+from hadb_core.effects import attributes
 from hadb_core.monitor import packets
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
@@ -73,7 +74,7 @@ class Clients:
             os.utime(self._file.parent)
 
     def _follow(self, server: int) -> None:
-        left = unpacked(notices.asked(directly, _NAME))
+        left = unpacked(attributes.asked(directly, _NAME))
         with contextlib.suppress(OSError):
             self._saved = unpacked(files.read(self._file) or "")
         left |= self._saved

@@ -8,7 +8,8 @@ import time
 from collections.abc import Iterator
 
 from hadb_core import files
-from hadb_core.database import db_apparmor, db_client, db_fitness
+from hadb_core.database import db_fitness
+from hadb_core.effects import db_client, places
 from hadb_core.errors import HadbError
 from hadb_core.monitor.node import Node
 from hadb_core.notices import Notice
@@ -34,16 +35,16 @@ class Readiness:
 
     def _notices(self) -> Iterator[Notice]:
         node, client = self._node, db_client.program()
-        point, places = node.mount_point, storage_ready.space(["/", "/var"])
+        point, filled = node.mount_point, places.space(["/", "/var"])
         checks = {
             "server-older": db_fitness.other_release(
                 _version(client, files.changed(client)), node.peer.release
             ),
             "apparmor": db_fitness.confined(
-                node.database, node.backups, db_apparmor.facts(node.database["flavour"])
+                node.database, node.backups, places.apparmor(node.database["flavour"])
             ),
-            "mount-point": storage_ready.linked(point, storage_ready.link(point)),
-            "disk-full": (one for place in places for one in storage_ready.crowded(place, point)),
+            "mount-point": storage_ready.linked(point, places.link(point)),
+            "disk-full": (one for place in filled for one in storage_ready.crowded(place, point)),
         }
         for code, reasons in checks.items():
             yield from (

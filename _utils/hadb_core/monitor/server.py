@@ -7,7 +7,8 @@ import time
 from pathlib import Path
 
 from hadb_core import files
-from hadb_core.database import db_client, db_facts
+from hadb_core.database import db_facts
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.monitor import judge
 from hadb_core.monitor.node import Node

@@ -6,6 +6,7 @@ import threading
 import time
 
 from hadb_core import daemon, notices
+from hadb_core.effects import attributes
 from hadb_core.errors import HadbError
 from hadb_core.monitor import actions, clients, disks, judge, network, node, readiness, server, votes
 from hadb_core.notices import TOLD, Notice
@@ -109,7 +110,10 @@ class Monitor:
     def _hear_peer(self) -> None:
         here = self._node
         if here.in_cluster and (here.now >= self._due or judge.LOST in self._reach):
-            here.peer, self._due = judge.reach(notices.asked(directly, REACH, here.other)), here.now + _PEER
+            here.peer, self._due = (
+                judge.reach(attributes.asked(directly, REACH, here.other)),
+                here.now + _PEER,
+            )
 
     def _on_storage(self) -> None:
         stalled = self._disks.stalled

@@ -8,8 +8,10 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from hadb_core import journal
 from hadb_core.resources import FILESYSTEM, SERVER
+
+HADB = "hadb"
+"""Under this name hadb notes its own commands."""
 
 
 class Said(NamedTuple):
@@ -54,7 +56,7 @@ COMMAND = r"^by (\w+\.\w+): (.+)"
 """What hadb notes of an operator's command."""
 _OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
 _RULES = (
-    (journal.SPEAKER, COMMAND, "{1}: {2}"),
+    (HADB, COMMAND, "{1}: {2}"),
     ("pacemaker-fenced", r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)", "somebody had {1} fenced"),
     ("systemd(?:-logind)?", SHUTDOWN, "somebody shut {node} down or rebooted it"),
     ("systemd", _STOPPED, "{1} on {node} was stopped or restarted, by hand or by an upgrade"),
@@ -104,7 +106,7 @@ _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, c
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
             "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", f"server({SERVER})",
-            f"filesystem({FILESYSTEM})", journal.SPEAKER)  # fmt: skip
+            f"filesystem({FILESYSTEM})", HADB)  # fmt: skip
 """Whose lines in the journal count."""
 WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)
 """What journalctl is to look for in them: the rest of a journal is not even sent."""

@@ -11,7 +11,7 @@ from typing import Any
 from hadb_core.corosync import corosync_wanted
 from hadb_core.database import db_content
 from hadb_core.errors import Invalid
-from hadb_core.fencing import redfish
+from hadb_core.fencing import ipmi_access
 from hadb_core.pillar import account_faults, interfaces, network_faults, property_faults, setting_faults
 from hadb_core.pillar.document import layers, redacted
 from hadb_core.pillar.key_faults import missing
@@ -128,7 +128,7 @@ def _redfish(document: Document) -> Iterator[str]:
     fencing = document["fencing"]
     if fencing.get("protocol") == "redfish" and fencing["agent"] == "fence_ipmilan":
         yield fault("hadb:fencing:agent", "is fence_ipmilan, which speaks no Redfish", "agent: fence_hadb")
-    if not redfish.is_spoken(fencing):
+    if not ipmi_access.speaks_redfish(fencing):
         return
     for name, node in document["nodes"].items():
         if "bmc" in node and "system" not in node["bmc"]:

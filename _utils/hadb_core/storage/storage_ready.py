@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Iterator, Mapping
-from pathlib import Path
 from typing import Any
 
 from hadb_core.errors import Unreadable
 from hadb_core.storage.storage_plan import staying
-from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 
 # Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
 _HIGH, _FULL = 85, 97
@@ -115,49 +112,14 @@ def mounted_type(mounts: str, point: str) -> str:
     return next((row[2] for row in rows if row[1] == point), "")
 
 
-def is_on_volume(datadir: Path) -> bool:
-    """Return whether a data directory is the volume's: a mount point is there on both nodes, and may hold the package's own instance."""
-    return datadir.is_dir() and (
-        datadir.is_mount() or (str(datadir) != PACKAGE_DATADIR and any(datadir.iterdir()))
-    )
-
-
-def has_instance(datadir: Path) -> bool:
-    """Return whether this node has the volume's instance in a data directory."""
-    return (datadir / "mysql").is_dir() and is_on_volume(datadir)
-
-
-def link(point: str) -> str:
-    """Return where a symbolic link leads a mount point, ``""`` where none does."""
-    return "" if str(Path(point).resolve()) == point else str(Path(point).resolve())
-
-
 def linked(point: str, target: str) -> Iterator[dict[str, Any]]:
-    """Yield what is wrong with an answer of :func:`link`."""
+    """Yield what is wrong with an answer of :func:`hadb_core.effects.places.link`."""
     if target:
         yield _reason(f"{point} leads to {target} by a symbolic link", f"make {point} a directory of its own")
 
 
-def space(paths: list[str]) -> list[dict[str, Any]]:
-    """Return the percent of space and inodes in use, once for each filesystem of these paths."""
-    found: dict[int, dict[str, Any]] = {}
-    for path in paths:
-        room = os.statvfs(path)
-        # As df(1): what is kept for root is not there for the others.
-        taken = room.f_blocks - room.f_bfree
-        found.setdefault(
-            Path(path).stat().st_dev,
-            {
-                "path": path,
-                "space": used(taken + room.f_bavail, room.f_bavail),
-                "inodes": used(room.f_files, room.f_favail),
-            },
-        )
-    return list(found.values())
-
-
 def crowded(place: Mapping[str, Any], point: str) -> Iterator[dict[str, Any]]:
-    """Yield what is wrong with one answer of :func:`space`."""
+    """Yield what is wrong with one answer of :func:`hadb_core.effects.places.space`."""
     for what in ("space", "inodes"):
         used = place[what]
         if used >= _HIGH:

@@ -15,7 +15,7 @@ from fake_master import SILENT, FakeMaster, both
 import hadb_pair
 import hadb_salt
 import hadb_upgrade
-from hadb_core.orch import turn
+from hadb_core.effects import turn
 from support import load
 
 BANNED = {

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from hadb_core.orch.outage import Outage
+from hadb_core.effects.outage import Outage
 
 
 @contextmanager

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from inline_snapshot import snapshot
 
+from hadb_core.effects import turn
 from hadb_core.errors import Refused
-from hadb_core.orch import turn
 from refusal import refused
 from support import load
 
@@ -21,7 +21,7 @@ CORE = Path(turn.__file__).parents[2]
 HOLD = """
 import pathlib, sys, time
 sys.path.insert(0, sys.argv[2])
-from hadb_core.orch import turn
+from hadb_core.effects import turn
 turn.take(pathlib.Path(sys.argv[1]), 0)
 print("mine", flush=True)
 time.sleep(60)

@@ -19,7 +19,7 @@ def ask(
     monkeypatch: pytest.MonkeyPatch, membership: dict[str, Any], pending: dict[str, Any] = SETTLED
 ) -> Any:
     functions = {"corosync.membership": lambda: membership, "corosync.pending": lambda: pending}
-    module = load("_modules/corosync_ready.py", salt=functions)
+    module = load("_modules/corosync_daemon.py", salt=functions)
     monkeypatch.setattr(module.socket, "gethostname", lambda: "db1")
     return module.unfit(document())
 
@@ -74,5 +74,5 @@ def test_what_corosync_will_start_with_has_a_fingerprint() -> None:
         "corosync.configuration": lambda: "totem {\n}\n",
         "corosync.authkey_fingerprint": lambda: None,
     }
-    saved = load("_modules/corosync_ready.py", salt=functions).saved()
+    saved = load("_modules/corosync_daemon.py", salt=functions).saved()
     assert (len(saved["corosync.conf"]), saved["authkey"]) == (64, None)

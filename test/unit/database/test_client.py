@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from hadb_core.database import db_client, db_server, db_sql
+from hadb_core.database import db_server, db_sql
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from refusal import refused
 

@@ -10,7 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from test_content import BLANK, WHERE, _carried_out, _nova
 
-from hadb_core.database import db_client, db_content, db_facts, db_password
+from hadb_core.database import db_content, db_facts, db_password
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Invalid
 from support import load
 

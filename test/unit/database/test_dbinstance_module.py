@@ -13,7 +13,8 @@ from typing import Any
 import pytest
 from captured import FIXTURES, FLAVOURS
 
-from hadb_core.database import db_client, db_datadir, db_server
+from hadb_core.database import db_datadir, db_server
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from refusal import refused
 from support import load

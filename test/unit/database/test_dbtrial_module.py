@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 from inline_snapshot import snapshot
 
-from hadb_core.database import db_client, db_server, db_trial
+from hadb_core.database import db_server, db_trial
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from support import load
 

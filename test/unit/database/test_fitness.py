@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 from inline_snapshot import snapshot
 
-from hadb_core.database import db_client, db_fitness
+from hadb_core.database import db_fitness
+from hadb_core.effects import db_client
 from hadb_core.errors import NotReady
 from support import load
 
@@ -131,7 +132,7 @@ def salt(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
 
 def test_a_node_on_which_all_is_well_is_fit(tmp_path: Path, salt: dict[str, Any]) -> None:
     (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    assert load("_modules/dbnode_unfit.py", salt=salt).unfit(_document(tmp_path)) == []
+    assert load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path)) == []
 
 
 def test_every_reason_is_told_at_once(tmp_path: Path, salt: dict[str, Any]) -> None:
@@ -144,7 +145,7 @@ def test_every_reason_is_told_at_once(tmp_path: Path, salt: dict[str, Any]) -> N
         "zone": "+00:00",
         "offset": 0,
     }
-    unfit = load("_modules/dbnode_unfit.py", salt=salt).unfit
+    unfit = load("_modules/dbnode.py", salt=salt).unfit
     assert [reason["found"] for reason in unfit(_document(tmp_path))] == snapshot(
         [
             "hadb:database:settings:x: unknown",
@@ -177,7 +178,7 @@ def test_a_time_zone_that_was_changed_after_the_minion_began_counts(
         "zone": "SYSTEM",
         "offset": 0,
     }
-    unfit = load("_modules/dbnode_unfit.py", salt=salt).unfit
+    unfit = load("_modules/dbnode.py", salt=salt).unfit
     monkeypatch.setenv("TZ", "UTC0")
     assert unfit(_document(tmp_path)) == []
     monkeypatch.setenv("TZ", "JST-9")
@@ -197,7 +198,7 @@ def test_a_server_that_runs_on_removed_files_is_no_stranger(
         (True, "the files of the running database are gone from /d/m"),
     ):
         salt["dbinstance.ping"] = lambda socket, ours=ours: ours
-        (reason,) = load("_modules/dbnode_unfit.py", salt=salt).unfit(_document(tmp_path))
+        (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
         assert reason["found"].startswith(found)
 
 
@@ -207,7 +208,7 @@ def test_a_node_without_a_server_says_nothing_else(
     monkeypatch.setattr(db_client, "which", lambda names: "")
     with pytest.raises(NotReady):
         db_client.server("mariadb", "x")
-    assert load("_modules/dbnode_unfit.py", salt=salt).unfit(_document(tmp_path)) == snapshot(
+    assert load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path)) == snapshot(
         [
             {
                 "found": "no mariadb server is installed on this node",
@@ -235,9 +236,9 @@ def test_the_end_of_a_certificate_is_read(tmp_path: Path, salt: dict[str, Any]) 
     file = tmp_path / "cert.pem"
     file.write_bytes(made.public_bytes(serialization.Encoding.PEM))
     (tmp_path / "my.cnf").write_text(f"[mysqld]\nssl_cert = {file}\n")
-    (reason,) = load("_modules/dbnode_unfit.py", salt=salt).unfit(_document(tmp_path))
+    (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
     assert reason["found"] == f"ssl_cert {file} expired on 2020-01-02" and reason["warning"]
-    certificates = load("_modules/dbnode_unfit.py", salt=salt).certificates
+    certificates = load("_modules/dbnode.py", salt=salt).certificates
     assert certificates(str(tmp_path / "my.cnf")) == {"ssl_cert": "CN=ours"}
     assert certificates(str(tmp_path / "none.cnf")) == {}
 
@@ -246,5 +247,5 @@ def test_without_its_account_the_server_is_not_asked(tmp_path: Path, salt: dict[
     (tmp_path / "my.cnf").write_text("[mysqld]\n")
     salt["dbnode.identities"] = lambda _wanted: {"users": {"other": (1, 1)}, "groups": {"mysql": 1}}
     del salt["dbtrial.faults"]
-    (reason,) = load("_modules/dbnode_unfit.py", salt=salt).unfit(_document(tmp_path))
+    (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
     assert reason["found"] == "uid 1 belongs to user other"

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 from inline_snapshot import snapshot
 
-from hadb_core.database import db_client, db_node
+from hadb_core.database import db_node
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from refusal import refused
 from support import load

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hadb_core.database import db_client, db_server
+from hadb_core.database import db_server
+from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Invalid
 from hadb_core.pillar import document
 

@@ -53,7 +53,7 @@ class Pair:
             "ipmitool.identity": self.identity,
             "corosync.membership": lambda: {"running": bool(self.members), "members": self.members},
         }
-        module = load("_modules/ipmitool_access.py", salt=functions)
+        module = load("_modules/ipmitool.py", salt=functions)
         monkeypatch.setattr(module, "local_address", lambda: self.inside)
         monkeypatch.setattr(module.socket, "gethostname", lambda: "db1")
         found: dict[str, Any] = module.access(address)

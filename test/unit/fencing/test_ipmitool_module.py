@@ -202,7 +202,7 @@ def test_the_machines_own_bmc_is_asked_from_inside(
         asked.append(argv)
         return {"retcode": code, "stdout": said if code == 0 else "", "stderr": ""}
 
-    access = load("_modules/ipmitool_access.py", salt={"cmd.run_all": run_all})
+    access = load("_modules/ipmitool.py", salt={"cmd.run_all": run_all})
     monkeypatch.setattr(access.shutil, "which", lambda name: name)
     monkeypatch.setattr(access, "_DEVICE", tmp_path / "ipmi0")
     monkeypatch.setattr(access, "_DRIVER", tmp_path / "ipmi_msghandler")
@@ -225,7 +225,7 @@ def test_the_device_of_a_bmc_that_the_kernel_knows_is_made(
             "stderr": "",
         }
 
-    access = load("_modules/ipmitool_access.py", salt={"cmd.run_all": run_all})
+    access = load("_modules/ipmitool.py", salt={"cmd.run_all": run_all})
     monkeypatch.setattr(access.shutil, "which", lambda name: name)
     monkeypatch.setattr(access, "_DEVICE", tmp_path / "ipmi0")
     monkeypatch.setattr(access, "_DRIVER", tmp_path)

@@ -13,8 +13,8 @@ from urllib.response import addinfourl
 
 import pytest
 
+from hadb_core.effects import redfish
 from hadb_core.errors import Unreadable
-from hadb_core.fencing import redfish
 from hadb_core.fencing.ipmi_refusal import PASSWORD, SILENT, SYSTEM, LoginFailed
 
 ACCOUNT = {

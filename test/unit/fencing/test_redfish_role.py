@@ -2,7 +2,7 @@
 
 import pytest
 
-from hadb_core.fencing import redfish
+from hadb_core.effects import redfish
 from hadb_core.fencing.ipmi_refusal import PASSWORD
 
 ACCOUNTS, ROLE = "/redfish/v1/AccountService/Accounts", "/redfish/v1/AccountService/Roles/1"

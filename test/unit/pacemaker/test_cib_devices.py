@@ -151,7 +151,7 @@ def test_each_device_is_asked_for_the_power_with_its_secrets_by_standard_input(
     device = STRIP | {"secrets": {"password": "tops-3cret"}}
     pillar = {"hadb": {"nodes": {"db2": {"fencing": {"strip": device}}}}}
     salt = {"hadb.document": lambda: site("strip"), "cmd.run_all": run_all}
-    module = load("_modules/pacemaker_devices.py", salt=salt, pillar=pillar)
+    module = load("_modules/pacemaker_takeover.py", salt=salt, pillar=pillar)
     assert [one["found"] for one in module.device_faults("db2")] == said
     assert "tops-3cret" not in str([argv for argv, _ in asked])
     assert asked[1][1].splitlines() == [

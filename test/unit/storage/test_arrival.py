@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from hadb_core.storage import arrival
+from hadb_core.effects import arrival
 
 
 @pytest.fixture

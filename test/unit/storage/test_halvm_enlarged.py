@@ -42,7 +42,7 @@ class Node:
 
     def module(self) -> Any:
         found = load(
-            "_modules/halvm_enlarged.py",
+            "_modules/halvm_grow.py",
             salt={
                 "cmd.run_all": self.run_all,
                 "halvm.paths": lambda wwids: [self.lun] if self.lun["wwid"] in wwids else [],

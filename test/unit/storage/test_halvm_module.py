@@ -12,8 +12,9 @@ import pytest
 from storage_shapes import ONE, fixture, nodes
 
 from hadb_core import files
+from hadb_core.effects import lun_content
 from hadb_core.errors import CommandFailed, HadbError, Refused, Unreadable
-from hadb_core.storage import block_lun, lun_content
+from hadb_core.storage import block_lun
 from hadb_core.storage.block_devices import disks, parse_mountinfo
 from refusal import refused
 from support import load

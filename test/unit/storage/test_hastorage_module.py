@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from hadb_core.effects import arrival
 from hadb_core.errors import Refused
-from hadb_core.storage import arrival
 from refusal import refused
 from support import load
 

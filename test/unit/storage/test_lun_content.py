@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from hadb_core.effects import lun_content
 from hadb_core.errors import Refused, Unreadable
-from hadb_core.storage import lun_content
 from hadb_core.storage.block_devices import Node
 
 

@@ -212,7 +212,7 @@ def test_the_module_reads_a_node(monkeypatch: pytest.MonkeyPatch, tmp_path: Path
         "lvm": json.dumps({"report": [{"vg": [{"vg_name": "db-vg", "vg_systemid": "db1", "vg_missing_pv_count": "0"}]}], "log": []}),
     }  # fmt: skip
     module = load(
-        "_modules/halvm_ready.py",
+        "_modules/halvm.py",
         salt={
             "cmd.run_all": lambda argv, **_: {"retcode": 0, "stdout": answers[argv[0]], "stderr": ""},
             "halvm.paths": lambda wwids: [{"wwid": WWID, "paths": ["sda", "sdb"], "multipath": WWID}],

@@ -72,7 +72,7 @@ def test_the_tools_are_called_in_an_order_that_can_be_interrupted(used: int) -> 
         "halvm.luns": lambda _: [member(ONE)],
         "halvm.report": lambda: report(group(ONE, TWO)),
     }
-    load("_modules/halvm_retire.py", salt=salt).retire("db-vg", [ONE])
+    load("_modules/halvm_grow.py", salt=salt).retire("db-vg", [ONE])
     names = [argv[0] for argv in ran]
     assert names == ["pvchange", "pvs", *(["pvmove"] if used else []), "vgreduce", "pvremove"]
     assert all(f"/dev/{ONE}" in argv and f"/dev/{TWO}" not in argv for argv in ran)

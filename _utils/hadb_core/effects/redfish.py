@@ -25,11 +25,6 @@ class _Moved(urllib.request.HTTPRedirectHandler):
         return self.http_error_302(req, fp, HTTPStatus.TEMPORARY_REDIRECT, msg, headers)
 
 
-def is_spoken(fencing: Mapping[str, Any]) -> bool:
-    """Return whether ``hadb:fencing`` has the BMCs asked over Redfish."""
-    return fencing.get("agent") == "fence_redfish" or fencing.get("protocol") == "redfish"
-
-
 def power(account: Mapping[str, str]) -> str:
     """Return ``on`` or ``off``. Raises :class:`~hadb_core.fencing.ipmi_refusal.LoginFailed` as ipmitool's answers do.
 

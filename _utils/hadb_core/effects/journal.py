@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import socket
 
-SPEAKER = "hadb"
+from hadb_core.past.signs import HADB
+
 _LOG = "/dev/log"
 _NOTICE = 29  # daemon.notice
 
@@ -13,4 +14,4 @@ _NOTICE = 29  # daemon.notice
 def note(command: str, what: str) -> None:
     """Note it, without waiting and without failing. Python's ``syslog`` would rename all that the minion logs."""
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as log:
-        log.sendto(f"<{_NOTICE}>{SPEAKER}: by {command}: {what}".encode(), socket.MSG_DONTWAIT, _LOG)
+        log.sendto(f"<{_NOTICE}>{HADB}: by {command}: {what}".encode(), socket.MSG_DONTWAIT, _LOG)

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from hadb_core.database import db_client
+from hadb_core.effects import db_client
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 

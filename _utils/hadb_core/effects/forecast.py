@@ -9,7 +9,7 @@ import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 from typing import Any
 
-from hadb_core import notices
+from hadb_core.effects import attributes
 from hadb_core.errors import HadbError
 from hadb_core.pacemaker import cib_change, cib_merge, cib_plan, cib_simulation, takeover_obstacles
 from hadb_core.pacemaker.cib_facts import secrets
@@ -25,9 +25,10 @@ def takeover(
     active, passive = (found[part] if resource == GROUP else "" for part in ("active", "node"))
     if passive and passive != active:
         found["obstacles"] += [
-            one._asdict() for one in (*notices.of_heartbeat(run_all), *notices.of_passive(run_all, passive))
+            one._asdict()
+            for one in (*attributes.of_heartbeat(run_all), *attributes.of_passive(run_all, passive))
         ]
-    findings = notices.of_active(run_all, active) if active else []
+    findings = attributes.of_active(run_all, active) if active else []
     told = [{**one._asdict(), "severity": one.severity, "node": active} for one in findings]
     return {**found, "ready": not found["obstacles"], "findings": told}
 
