@@ -49,14 +49,18 @@ images: setup
 
 check: lint unit ## lint, unit, render and loader tests with both Salts; no lab, two minutes
 
-lint: $(VENV)/.ready ## ruff, yamllint, types and the house rules
-	$(VENV)/bin/ruff check _beacons _modules _states _runners _utils test tools
+lint: $(VENV)/.ready ## ruff, ShellCheck, yamllint, types and the house rules
+	test/setup-host shellcheck
+	xargs shellcheck --shell=sh --severity=error <test/older/shell.txt
+	test/newer shell | xargs shellcheck --external-sources
+	test/newer lines | xargs $(VENV)/bin/ruff check --select E501
+	$(VENV)/bin/ruff check _beacons _modules _output _states _runners _utils test tools
 	test/newer layout | xargs $(VENV)/bin/ruff format --check
 	@# One folder at a time: a module and a state of the same name are two files to Salt and one to the type checker.
-	for place in _beacons _modules _states _runners '_utils|tools|test'; do \
+	for place in _beacons _modules _output _states _runners '_utils|tools|test'; do \
 	    test/newer types | grep -E "^($$place)/" | xargs -r $(VENV)/bin/mypy || exit 1; done
 	$(VENV)/bin/yamllint -c .yamllint pillar.example hadb/parameters FORMULA kitchen.yml
-	$(VENV)/bin/vermin --quiet --no-tips --violations --target=3.10- _beacons _modules _states _runners _utils
+	$(VENV)/bin/vermin --quiet --no-tips --violations --target=3.10- _beacons _modules _output _states _runners _utils
 
 # The pure core runs once; what touches Salt (loader, rendering, every test of a module or state) runs with both.
 unit: unit-new unit-old ## unit, render and loader tests, with coverage

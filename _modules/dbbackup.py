@@ -109,7 +109,7 @@ def catalog(directory: str, datadir: str = DATADIR) -> dict[str, Any]:
     directory, datadir
         Where backups are kept, and the server's data directory.
 
-    ``backups``: a line for each; ``skipped``: why others cannot be read; ``windows``: by volume, the times that
+    ``backups``: a line for each, and ``rows`` the same in cells; ``skipped``: why others cannot be read; ``windows``: by volume, the times that
     a point-in-time recovery can reach, as ``[start, end, why not later]`` in seconds since 1970; ``origin``:
     the volume that a restore on this node means, ``""`` where a backup has to be named.
 

@@ -1,4 +1,4 @@
-"""A server that somebody else has set up, as it runs: what it was told, its variables and accounts, and what hadb would make of them."""
+"""A running server that hadb did not set up: its options, variables and accounts, and what an adoption changes."""
 
 from __future__ import annotations
 
@@ -21,8 +21,10 @@ _SOCKET = "/run/mysqld/mysqld.sock"
 # Options that say where the others are.
 _OF_FILES = ("--defaults-file=", "--defaults-extra-file=", "--defaults-group-suffix=", "--no-defaults")
 _SET_BY_HAND = {
-    "mariadb": "SELECT JSON_OBJECT('name', VARIABLE_NAME) FROM information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_ORIGIN = 'SQL';\n",
-    "mysql": "SELECT JSON_OBJECT('name', VARIABLE_NAME) FROM performance_schema.variables_info WHERE VARIABLE_SOURCE IN ('DYNAMIC', 'PERSISTED');\n",
+    "mariadb": "SELECT JSON_OBJECT('name', VARIABLE_NAME) FROM information_schema.SYSTEM_VARIABLES "
+    "WHERE GLOBAL_VALUE_ORIGIN = 'SQL';\n",
+    "mysql": "SELECT JSON_OBJECT('name', VARIABLE_NAME) FROM performance_schema.variables_info "
+    "WHERE VARIABLE_SOURCE IN ('DYNAMIC', 'PERSISTED');\n",
 }
 
 
@@ -31,12 +33,13 @@ def __virtual__() -> str:
 
 
 def server(mount_points: list[str]) -> dict[str, Any]:
-    """Internal. Return the server that runs on this node with its data on one of some filesystems, ``{}`` where none does.
+    """Internal. Return this node's running server that has its data on one of some filesystems, else ``{}``.
 
     mount_points
         Of those filesystems.
 
-    ``flavour``, ``options`` (of its files and its command line), ``variables``, which of them were ``given`` by a file and which
+    ``flavour``, ``options`` (of its files and its command line), ``variables``,
+    which of them were ``given`` by a file and which
     ``set`` while it ran, and ``accounts`` as in ``dbcontent.content``. Secrets are hidden.
 
     CLI Example:
@@ -66,7 +69,9 @@ def server(mount_points: list[str]) -> dict[str, Any]:
 
 
 def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
-    """Internal. Return what an adoption would keep, change or refuse of the running server and its accounts; a trial server is started for it.
+    """Internal. Return what an adoption would keep, change or refuse of the running server and its accounts.
+
+    A trial server is started for it.
 
     document
         The merged settings, as ``hadb.document`` returns them.

@@ -1,4 +1,4 @@
-"""The server's certificate, key and CA on this node: checked, installed, and taken by a running server without a restart.
+"""The server's certificate, key and CA on this node: checked, installed, and reloaded without a restart.
 
 The key is read from the pillar or from its file here, and is in no argument and no answer.
 """

@@ -289,7 +289,7 @@ def _directory(user: str, needed: int) -> Iterator[str]:
         os.chown(place, account.pw_uid, account.pw_gid)
     if files.room(place) < needed << 20:
         raise Refused(
-            f"{place} has less than {needed} MiB of room, so the settings cannot be tried",
+            f"{place} has less than {needed} MiB of free space, so the settings cannot be tried",
             f"remove what fills it: `du -x {place.parents[1]}`",
         )
     directory = tempfile.mkdtemp(prefix=db_server.TRIAL, dir=place)

@@ -193,7 +193,7 @@ def write_lvmlocal(path, content):
             raise
         except CommandFailed as error:
             raise Refused(f"LVM does not accept the new {path}: {lvm_config.complaint(error.err, content)}",
-                          "the old file stays in force; correct hadb:storage:lvm") from error
+                          "the old file stays in use; correct hadb:storage:lvm") from error
     files.replace(path, content)
 
 

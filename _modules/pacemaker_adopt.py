@@ -126,7 +126,7 @@ def adopt(document: Mapping[str, Any]) -> None:
     if then["interrupted"] or then["fenced"]:
         raise HadbError(
             f"Pacemaker would interrupt {', '.join([*then['interrupted'], *then['fenced']])} when maintenance ends, so it goes on. "
-            "The database runs, and no node would take over. What to do: `crm_mon -1r` shows what is found where; mend it and run "
+            "The database runs, but no failover is possible. What to do: `crm_mon -1r` shows what is found where; fix it and run "
             f"this again, or go back: `cibadmin --replace --xml-file {_UNDER_WAY}`"
         )
     __salt__["pacemaker.maintenance"](False)

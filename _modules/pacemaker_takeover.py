@@ -144,8 +144,8 @@ def _unsaved() -> list[dict[str, Any]]:
             return []
         if look + 1 < _LOOKS:
             time.sleep(_PAUSE)
-    found = f"the saved cluster configuration is older ({saved[1]}) than the one in force ({live[1]}): Pacemaker does not save it any more"
-    remedy = "make room in /var, then `kill -PIPE $(pidof pacemaker-based); cibadmin --bump` there"
+    found = f"the saved cluster configuration is older ({saved[1]}) than the live one ({live[1]}): Pacemaker does not save it any more"
+    remedy = "free space in /var, then `kill -PIPE $(pidof pacemaker-based); cibadmin --bump` there"
     return [{"found": found, "remedy": remedy, "warning": True}]
 
 

@@ -36,7 +36,8 @@ def status(cluster_name: str, address: str, port: int = quorum.PORT) -> dict[str
     cluster_name, address, port
         As in the pillar.
 
-    ``{"connected": bool, "reachable": bool, "ca": PEM}``; ``ca`` is ``""`` unless this node has a certificate for the cluster.
+    ``{"connected": bool, "reachable": bool, "ca": PEM}``; ``ca`` is ``""``
+    unless this node has a certificate for the cluster.
 
     CLI Example:
 
@@ -121,7 +122,7 @@ def accept(certificate: str) -> None:
 
 
 def follow() -> None:
-    """Internal. Start ``corosync-qdevice`` anew where the running Corosync has a quorum device, and end it where it has none.
+    """Internal. Start ``corosync-qdevice`` again where Corosync has a quorum device; end it where it has none.
 
     Meanwhile this node lacks the device's vote: both nodes have to be up.
 

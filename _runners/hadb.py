@@ -10,6 +10,7 @@ Each takes the name of a cluster as its first argument where the master looks af
 """
 
 import datetime
+import functools
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -20,7 +21,7 @@ import hadb_salt
 import hadb_watch
 from hadb_core import arguments, resources
 from hadb_core.findings import absent, is_error, report, unfenceable
-from hadb_core.orch import preflight, progress, proofs, rehearsal, takeover
+from hadb_core.orch import preflight, progress, proofs, rehearsal, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing, standstill
 from hadb_core.pillar import account_faults
 from hadb_core.pillar import document as documents
@@ -161,6 +162,7 @@ def status(cluster: str | None = None) -> dict[str, Any]:
         "holds": holds,
     }
     code = takeover.code(summary)
+    found = hadb_salt.shown(__opts__, "hadb.status", found, functools.partial(tables.status, found))
     return _failed(found, code) if code else found
 
 
@@ -193,7 +195,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     away = absent(settings["nodes"], facts)
     if away:
         return _failed(
-            dict.fromkeys(proofs.TOPICS, "not proven: both nodes have to answer") | {"nodes": report(away)}
+            dict.fromkeys(proofs.TOPICS, "not checked: both nodes have to answer") | {"nodes": report(away)}
         )
     findings = {proof: proofs.prove(proof, settings, facts) for proof in proofs.TOPICS}
     findings["clients"] += takeover.of_service(facts, "down")

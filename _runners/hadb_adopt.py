@@ -59,7 +59,7 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
         return hadb_salt.failed(__context__, foreseen)
     if test or not yes:
         return foreseen
-    say("Nobody would take over from now on, for some minutes; the database runs on ...")
+    say("No failover is possible for some minutes; the database keeps running ...")
     with hadb_watch.shown(__opts__, documents.minion_ids(settings).values()):
         # Both in this process, which has the turn until it ends.
         for orchestration in _ORCHESTRATIONS:
@@ -102,7 +102,7 @@ def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
         "goes": found["goes"],
         "remarks": found["remarks"],
         "costs": [
-            "the database runs all the time, but for some minutes nobody would take over",
+            "there is no downtime, but no failover is possible for some minutes",
             "Corosync is restarted where its file changes more than times",
             "what the pillar tells the server counts from its next start on: `salt-run hadb.pending`",
         ],

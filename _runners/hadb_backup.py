@@ -6,6 +6,7 @@ from typing import Any
 import hadb_salt
 from hadb_core.backup import recovery, timelines
 from hadb_core.errors import HadbError, Refused
+from hadb_core.orch import tables
 from hadb_pair import Pair, Silent
 
 __virtualname__ = "hadb"
@@ -53,7 +54,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
         }
     own, other = _catalogs(pair, pair.with_volume or pair.members[0])
     skipped = {**other.get("skipped", {}), **own["skipped"]}
-    return {
+    found = {
         **done,
         "backups": {**other.get("backups", {}), **own["backups"]},
         "restorable": [
@@ -64,6 +65,12 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
         ],
         **({"skipped": skipped} if skipped else {}),
     }
+    return hadb_salt.shown(
+        __opts__,
+        "hadb.backup",
+        found,
+        lambda: tables.backups(found, {**other.get("rows", {}), **own["rows"]}),
+    )
 
 
 @_told
@@ -109,7 +116,7 @@ def restore(
     if moment and database != "*":
         raise Refused("`until` is only for the whole database", "leave out `until` or `database`")
     if undo and (name or moment or database != "*"):
-        raise Refused("`undo` takes no backup, moment or database", "`salt-run hadb.restore undo=True`")
+        raise Refused("`undo` takes no backup, `until` or database", "`salt-run hadb.restore undo=True`")
     pair = Pair(__opts__, cluster)
     directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
     if not node:
@@ -205,7 +212,7 @@ def _directory(pair: Pair) -> str:
     directory = pair.settings["backup"].get("directory")
     if not directory:
         raise Refused(
-            "the pillar names no place for backups",
+            "the pillar has no backup directory",
             "`hadb:backup:directory: /backup` on a share that both nodes have, then `salt '*' state.apply hadb`",
         )
     return str(directory)

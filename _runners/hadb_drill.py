@@ -49,7 +49,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
     pair.refuse_unable(first)
     pair.refuse_to_end((first, second), "fence each node by itself, {} last: docs/howto/test-fencing.md")
     if test or not yes:
-        plan = f"{first} would lose its power, then {second}, from which the database would go to {first}"
+        plan = f"{first} would be fenced, then {second}, from which the database would fail over to {first}"
         return {"result": f"{plan}: in a maintenance window, `salt-run hadb.drill yes=True`"}
     outages = {node: _lost(pair, node) for node in (first, second)}
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
@@ -59,7 +59,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
     slow = rehearsal.too_slow(measured, pair.settings["fencing"]["delay"])
     return {
         **({"warnings": slow} if slow else {}),
-        "result": f"both nodes lost their power and are back, all proofs hold; {first} has the database",
+        "result": f"Drill passed: both nodes were fenced and rejoined; {first} has the database",
         "outage": outages,
     }
 
@@ -72,15 +72,15 @@ def _lost(pair: Pair, node: str) -> str:
         pair.do("pacemaker.fence", node, confirm=node, by="hadb.drill", through=survivor)
         pair.do("pacemaker.settled", _SERVED, [resources.SERVER], through=survivor)
 
-    say(f"{survivor} switches {node} off by its BMC ...")
+    say(f"{survivor} fences {node} ...")
     try:
         outage = pair.outage(fail)
     except Silent as error:
         raise HadbError(
-            f"{survivor} was to switch {node} off, and does not answer any more. What to do: look at the machines. "
+            f"{survivor} was to fence {node}, and does not answer any more. What to do: look at the machines. "
             f"Where {survivor} is off, what fences it is taken for what fences {node}: exchange `hadb:nodes:{survivor}:bmc:address` "
             f"and `hadb:nodes:{node}:bmc:address`, or what their `fencing` says, switch both machines on, then `salt-run hadb.deploy`",
         ) from error
-    say(f"Clients were without the database for {outage}.")
+    say(f"Downtime: {outage}")
     pair.wait_able(node, BOOTED)
     return outage

@@ -8,7 +8,7 @@ from typing import Any
 import hadb_salt
 from hadb_core import files
 from hadb_core.errors import HadbError
-from hadb_core.orch import remote
+from hadb_core.orch import remote, tables
 from hadb_core.past import incidents
 from hadb_core.past import picture as drawn
 from hadb_core.past.incidents import Incident
@@ -40,7 +40,13 @@ def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
         salt-run hadb.history days=7
     """
     found, silent = _incidents(cluster, days)
-    return {"history": [incidents.line(one) for one in found if one.counts], **silent}
+    found = [one for one in found if one.counts]
+    return hadb_salt.shown(
+        __opts__,
+        "hadb.history",
+        {"history": [incidents.line(one) for one in found], **silent},
+        lambda: tables.history([incidents.row(one) for one in found], days, silent.get("not read", {})),
+    )
 
 
 @hadb_salt.told(lambda: __context__)

@@ -151,7 +151,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
             + " under hadb:database:settings, `salt-run hadb.deploy`, then the same again",
         )
     if not settled["left"]:
-        return {"result": "everything is in force", "online": settled["done"]}
+        return {"result": "all settings are applied", "online": settled["done"]}
     to = pair.passive
     pair.refuse_unable(to)
     moved = pair.move(to, "hadb.pending")
@@ -160,7 +160,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
         raise HadbError(
             f"{to} has started the server, and still waiting are {', '.join(left)}: see its error log"
         )
-    return {"result": f"everything is in force; {to} has the database", "online": settled["done"], **moved}
+    return {"result": f"all settings are applied; {to} has the database", "online": settled["done"], **moved}
 
 
 def _empty(pair: Pair, node: str) -> dict[str, Any]:
@@ -218,20 +218,20 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str,
         back = _take_back(pair, node, test=False)
         if "retcode" in back:
             return back
-    return {**hadb_upgrade.finish(pair), "result": f"all proofs hold; {pair.active} has the database", **done}
+    return {**hadb_upgrade.finish(pair), "result": f"all checks pass; {pair.active} has the database", **done}
 
 
 def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
     """End a node's standby, and wait until it could take over. Raises HadbError with the reason when it cannot."""
     if test:
-        return {"result": f"{node} would be taken back"}
+        return {"result": f"{node} would be brought online"}
     pair.do("pacemaker.online", node)
     able = pair.wait_able(node)
     hadb_upgrade.mark(pair, node, under_way=False)
     proofs = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return proofs
-    return {"result": f"{node} is back, all proofs hold, and {able} can take over"}
+    return {"result": f"{node} is back, all checks pass, and {able} can take over"}
 
 
 def _settings(pair: Pair, function: str) -> dict[str, Any]:

@@ -88,7 +88,7 @@ def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
         pair.do("corosync.authkey_import", sealed[node], replace=True, through=node)
     pair.do("corosync.reload", through=nodes[0])
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
-    return proofs if "retcode" in proofs else {"result": "Corosync has a new key, and all proofs hold"}
+    return proofs if "retcode" in proofs else {"result": "Corosync has a new key, and all checks pass"}
 
 
 def _bmc(pair: Pair, node: str, address: str, apply: bool) -> str:

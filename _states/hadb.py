@@ -160,7 +160,7 @@ def work_found(name, nodes, sls, queue=1):
         # The few steps that remain ask for the same.
         asked = ("hadb.facts", *due.QUESTIONS)
         __context__["hadb_told"] = {one: {node: told[one] for node, told in found.items()} for one in asked}
-        return _ret(name, True, "All is done, and every proof holds")
+        return _ret(name, True, "Nothing to do, and all checks pass")
     return _ret(name, True, f"Not yet done: {why}", {progress.DUE: why})
 
 
@@ -238,7 +238,7 @@ def proven(name, proof, within=0):
             break
         time.sleep(_PAUSE)
     if not found:
-        return _ret(name, True, f"Proven: {proof}")
+        return _ret(name, True, f"Check passed: {proof}")
     if __opts__["test"]:
         return _ret(name, None, f"Not yet:\n{report(found)}")
     return _ret(name, False, report(found))

@@ -62,7 +62,7 @@ class Pair:
         facts = self._master["hadb_master.facts"](["cluster", "takeover"], quick=True)
         self._facts = {node: known for node, known in facts.items() if self._is_member(known)}
         if not self._facts:
-            raise HadbError("no node tells how the cluster is: `salt-run hadb.status` says why")
+            raise HadbError("no node reports the cluster's status: `salt-run hadb.status` says why")
         self._seen = next(iter(self._facts.values()))
         self.active: str = self._seen["takeover"]["active"]
         self.passive = self.other(self.active) if self.active else ""
@@ -212,7 +212,7 @@ class Pair:
     def do(self, function: str, *arg: Any, through: str = "", **kwarg: Any) -> Any:
         """Call a function on a node, by default any that is in the cluster.
 
-        Raises HadbError when it fails, or has not come to its end; Silent when the node does not answer.
+        Raises HadbError when it fails, or has not finished; Silent when the node does not answer.
         """
         node = through or next(iter(self._facts))
         answer = self._master["hadb_master.ask"](
@@ -223,5 +223,5 @@ class Pair:
             raise (Silent if silent else HadbError)(remote.told(answer["failed"]))
         found = answer["found"][node]
         if isinstance(found, dict) and found.get("lacking"):
-            raise HadbError(f"{function} has not come to its end: {'; '.join(found['lacking'])}")
+            raise HadbError(f"{function} has not finished: {'; '.join(found['lacking'])}")
         return found

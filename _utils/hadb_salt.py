@@ -7,6 +7,7 @@ import functools
 import os
 import pwd
 import re
+import sys
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from pathlib import Path
 from typing import Any
@@ -36,6 +37,14 @@ def failed(context: MutableMapping[str, Any], result: dict[str, Any], code: int 
     """
     context["retcode"] = code
     return {**result, "retcode": code}
+
+
+def shown(
+    opts: Mapping[str, Any], verb: str, result: dict[str, Any], draw: Callable[[], str]
+) -> dict[str, Any]:
+    """Return a runner's result; for a person who has typed ``verb`` on a terminal, with a table that is printed instead."""
+    typed = opts.get("fun") == verb and not opts.get("output") and not opts.get("output_file")
+    return {**result, "outputter": "hadb", "table": draw()} if typed and sys.stdout.isatty() else result
 
 
 def told(context: Callable[[], MutableMapping[str, Any]]) -> Callable[[Verb], Verb]:

@@ -69,7 +69,7 @@ def carry_out(pair: Pair, node: str) -> None:
         pair.do("pkg.upgrade", dist_upgrade=True, through=node)
         _reboot(pair, node)
     except HadbError as error:
-        back = f"`salt-run hadb.maintain {node} done=True` takes it back"
+        back = f"`salt-run hadb.maintain {node} done=True` brings it online"
         raise HadbError(f"{error}. {node} is in standby: {back}") from None
 
 

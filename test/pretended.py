@@ -28,7 +28,7 @@ STEPS = (
 def formula(roots: Path) -> None:
     """Copy the formula into a file root, with the pretended parts in place of the real ones."""
     ignore = shutil.ignore_patterns("__pycache__")
-    for folder in ("_modules", "_states", "_utils", "_runners", "hadb"):
+    for folder in ("_modules", "_output", "_states", "_utils", "_runners", "hadb"):
         shutil.copytree(ROOT / folder, roots / folder, ignore=ignore)
     shutil.copytree(FAKES, roots, ignore=ignore, dirs_exist_ok=True)
     for module in (roots / "_modules").glob("corosync*.py"):

@@ -5,4 +5,4 @@ share that acts, ``backup`` and ``monitor`` are services. Beside them stand the 
 ``process`` for commands, ``files``, and ``daemon``. Nothing here imports Salt.
 """
 
-VERSION = "0.1.0"
+VERSION = "1.0.0"

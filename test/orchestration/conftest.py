@@ -7,6 +7,9 @@ targeting, queueing and Salt itself. Pretended: the SLS files that are applied t
 from __future__ import annotations
 
 import contextlib
+import shlex
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -81,6 +84,13 @@ class Site:
     def run(self, *words: str, seconds: int = RUN_SECONDS) -> Any:
         """Run `salt-run` and return its result: `returncode`, `data`, `stdout`."""
         return self.master.salt_run_cli(timeout=seconds).run(*words)
+
+    def typed(self, *words: str) -> subprocess.CompletedProcess[str]:
+        """Run `salt-run` on a terminal."""
+        cli = self.master.salt_run_cli()
+        line = shlex.join([sys.executable, cli.script_name, f"--config-dir={cli.config_dir}", *words])
+        argv = ["script", "--quiet", "--return", "--command", line, "/dev/null"]
+        return subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=RUN_SECONDS)
 
     def orchestrate(self, *words: str, seconds: int = RUN_SECONDS) -> tuple[int, dict[str, dict[str, Any]]]:
         """Run hadb.orch; return the exit code and the states by their ids."""

@@ -58,9 +58,9 @@ def test_a_run_does_every_step_in_order_and_a_second_one_nothing(site):
     code, again = site.orchestrate()
     assert code == 0
     assert changed(again) == set()
-    assert again["hadb there is something to do"]["comment"] == "All is done, and every proof holds"
+    assert again["hadb there is something to do"]["comment"] == "Nothing to do, and all checks pass"
     assert again["hadb nodes are prepared"]["__state_ran__"] is False
-    assert again["hadb clients reach the database through every VIP"]["comment"] == "Proven: clients"
+    assert again["hadb clients reach the database through every VIP"]["comment"] == "Check passed: clients"
 
 
 def test_a_step_that_fails_on_one_node_stops_the_run_and_the_next_run_goes_on(site):
@@ -134,6 +134,9 @@ def test_a_minion_that_is_down_stops_the_run_before_anything_is_touched(site):
 
 def test_the_runner_fails_when_something_does_not_hold(site):
     assert site.run("hadb.verify").returncode == 1, "nothing is built yet"
+    shown = site.typed("hadb.status")
+    assert (shown.returncode, shown.stdout.split()[0]) == (3, "UNKNOWN:"), shown
+    assert "\nNODE  ROLE" in shown.stdout and "retcode" not in shown.stdout
     site.fail("db1", "hadb")
     assert site.run("hadb.deploy").returncode == 1
 

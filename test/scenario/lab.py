@@ -98,7 +98,7 @@ class Lab:
 
     @property
     def addresses(self) -> list[str]:
-        """The virtual addresses."""
+        """The VIPs."""
         return [vip["address"] for vip in self.pillar["vips"].values()]
 
     @property

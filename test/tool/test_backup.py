@@ -95,7 +95,7 @@ def test_a_second_restore_follows_what_clients_saw_through_a_torn_commit(site):
     site.insert(5)
     site.archive()
     site.lose_volume()
-    with pytest.raises(Failed, match="archive ends before.*the last moment that can be reached is until="):
+    with pytest.raises(Failed, match="archive ends before.*the latest recovery point is until="):
         site.restore(tick() + 1)
     assert site.restore("now")["latest"] is False
     assert site.rows() == [1, 2, 4, 5]

@@ -1,4 +1,4 @@
-"""Random histories on a real server: a restore gives the model's rows, or refuses for a true reason and changes nothing.
+"""Random histories on a real server: a restore gives the model's rows, or is rightly refused and changes nothing.
 
 HADB_SEEDS=0-99 plays more of them, HADB_SUITE=sid on another server, HADB_RELEASE=1c51678 on a release's code.
 """

@@ -198,7 +198,7 @@ def test_a_test_run_of_a_state_asks_but_never_changes(built, bench):
 def test_an_address_is_not_changed_under_its_clients_unless_allowed(built):
     moved, before = built.document(vips={"nova": {"address": "10.20.0.60"}}), built.cib.read_bytes()
     node = built.module.where()
-    told = f"would interrupt the clients of an address: restart vip-nova on {node} (resource definition change) [ip 10.20.0.50 -> 10.20.0.60]"
+    told = f"would interrupt the clients of a VIP: restart vip-nova on {node} (resource definition change) [ip 10.20.0.50 -> 10.20.0.60]"
     assert told in built.module.plan(moved)["refused"]
     with pytest.raises(Refused, match="restart vip-nova on"):
         built.module.apply(moved)

@@ -1,4 +1,4 @@
-"""What sites bring with them, on the servers of Debian 12, 13 and sid: TLS, ed25519, data in the mount point, a server of their own."""
+"""What sites bring, on Debian 12, 13 and sid: TLS, ed25519, data in the mount point, a server of their own."""
 
 from __future__ import annotations
 
@@ -138,11 +138,13 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
     (node.work / "etc/my.cnf").write_text(
         f"[mysqld]\nuser=mysql\ndatadir=/dbmnt/mysql\nsocket={settings['socket']}\npid-file={settings['pid_file']}\n"
         f"log-error={settings['error_log']}\nport={settings['port']}\nbind-address=127.0.0.1\nbinlog-do-db=nova\nbinlog-do-db=keystone\n"
-        f"loose-mysqlx=0\n{'plugin-load-add=auth_socket.so' if node.flavour == 'mysql' else ''}\n[{group}]\nwait_timeout=77\n"
+        f"loose-mysqlx=0\n{'plugin-load-add=auth_socket.so' if node.flavour == 'mysql' else ''}\n"
+        f"[{group}]\nwait_timeout=77\n"
     )
     node.start()
     node.sql(
-        f"SET GLOBAL long_query_time = 3; CREATE USER nova@ctl1 IDENTIFIED BY '{PASSWORD}' REQUIRE SSL; GRANT ALL ON nova.* TO nova@ctl1"
+        f"SET GLOBAL long_query_time = 3; CREATE USER nova@ctl1 IDENTIFIED BY '{PASSWORD}' REQUIRE SSL; "
+        "GRANT ALL ON nova.* TO nova@ctl1"
     )
     server = node.call("dbliving.server", ["/dbmnt"])
     written = living_server.database({"server": server, "options": server["options"], "user": {}}, {})

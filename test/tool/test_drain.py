@@ -46,6 +46,9 @@ def test_dirty_pages_are_written_and_the_settings_put_back(site):
         "INSERT INTO shop.sold VALUES (1, REPEAT('x', 1000000))",
     )
     before, dirty = site.query(shares), "SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_dirty'"
-    flush = "from hadb_core.database import db_drain as d; from hadb_core.process import directly; d._CLEAN = 0; d.flush(directly, '/run/mysqld/mysqld.sock')"
+    flush = (
+        "from hadb_core.effects import db_drain as d; from hadb_core.process import directly; "
+        "d._CLEAN = 0; d.flush(directly, '/run/mysqld/mysqld.sock')"
+    )
     site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", flush])
     assert (site.query(shares), int(site.query(dirty)[0][1]) < 30) == (before, True)

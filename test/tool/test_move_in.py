@@ -62,7 +62,8 @@ def test_nova_moves_in_and_never_asks_the_old_server_again(server, tmp_path):
 
     cell = controller(
         OLD,
-        "nova-manage api_db sync; nova-manage cell_v2 map_cell0; nova-manage db sync; nova-manage cell_v2 create_cell --verbose",
+        "nova-manage api_db sync; nova-manage cell_v2 map_cell0; nova-manage db sync; "
+        "nova-manage cell_v2 create_cell --verbose",
     ).split()[-1]
     old.sql("INSERT INTO nova.instances (uuid, display_name) VALUES (UUID(), 'one')")
     assert "utf8mb3_general_ci" in old.run(["sh", "-ec", look]).stdout

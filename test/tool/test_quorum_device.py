@@ -1,4 +1,4 @@
-"""Real Corosync, corosync-qdevice and corosync-qnetd with hadb's file and certificates; only systemd is stood in for."""
+"""Real Corosync, corosync-qdevice and corosync-qnetd with hadb's file and certificates; only systemd is faked."""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ _SECRET = re.compile(r"(?:passw(?:or)?d|secret|community|hexadecimal_kg|sst_auth
 
 
 class Item(NamedTuple):
-    """``old`` and ``new`` are ``None`` for what is not set; ``note`` is when a change takes effect, or a refusal's way on."""
+    """``old`` and ``new`` are ``None`` where unset; ``note`` is when a change takes effect, or a refusal's remedy."""
 
     fate: str
     name: str

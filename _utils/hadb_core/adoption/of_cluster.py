@@ -37,7 +37,8 @@ _IDENTITY = {
 # How the old agent did its work, as name=value; hadb's has its own way.
 _OF_THE_AGENT = {
     VOLUME: r"vg_access_mode=system_id|activation_mode=exclusive|exclusive=true",
-    FILESYSTEM: r"(options|run_fsck|fast_stop|force_unmount|statusfile_prefix|term_signals|kill_signals|signal_delay)=.*",
+    FILESYSTEM: r"(options|run_fsck|fast_stop|force_unmount|statusfile_prefix"
+    r"|term_signals|kill_signals|signal_delay)=.*",
     SERVER: r"(client_binary|test_table|test_user|test_passwd|enable_creation|additional_parameters)=.*",
     "vip": r"(arp_\w+|nodad|flush_routes|run_arping)=.*",
     "fence": r"(pcmk_\w+|passw(or)?d(_script)?|\w+_timeout|power_wait|delay|action|method|hostname|retry_on|verbose)=.*"

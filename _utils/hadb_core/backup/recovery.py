@@ -87,13 +87,20 @@ class Recovery:
             origin = self.origin()
         volumes = {one.filesystem for one in self.history.values()}
         present = {one.name for volume in volumes for one in self.current(volume)}
-        backups = {
-            name: f"{one.about['bytes'] >> 20} MiB of {one.origin}, {one.about['server']}"
-            + ("" if name in present else "; of an earlier timeline")
-            for name, one in self.catalog.backups.items()
-        }
+        backups, rows = {}, {}
+        for name, one in self.catalog.backups.items():
+            size, server = f"{one.about['bytes'] >> 20} MiB", one.about["server"]
+            earlier = "" if name in present else "; of an earlier timeline"
+            backups[name] = f"{size} of {one.origin}, {server}{earlier}"
+            rows[name] = [size, server, f"{one.origin}{earlier}"]
         windows = {volume: [list(one) for one in self.windows(volume)] for volume in volumes}
-        return {"backups": backups, "skipped": self.skipped, "origin": origin, "windows": windows}
+        return {
+            "backups": backups,
+            "rows": rows,
+            "skipped": self.skipped,
+            "origin": origin,
+            "windows": windows,
+        }
 
     def current(self, filesystem: str) -> list[Backup]:
         """Return the backups of a volume's present history, the newest first; none that a restore abandoned."""
@@ -131,7 +138,7 @@ class Recovery:
         logs = continuity.Logs(self.catalog, self.instance, quick=True)
         for backup in timelines.bases(self.history, self.catalog.backups.values(), timeline, LATEST):
             return self._route(logs, backup, timeline, LATEST).hole
-        return "no backup was made since the binlog began anew"
+        return "no backup was made since the binlog was reset"
 
     def origin(self, moment: float = LATEST) -> str:
         """Return the volume whose backups are meant where none is named.
@@ -229,4 +236,4 @@ def of(run_all: RunAll, directory: str, datadir: str, *, note: bool) -> Recovery
 
 
 def _instead(moment: float) -> str:
-    return f"the last moment that can be reached is until='{told(moment)}'"
+    return f"the latest recovery point is until='{told(moment)}'"

@@ -105,7 +105,7 @@ def moment(until: object) -> float | None:
         said = datetime.datetime.fromisoformat(text)
     except ValueError:
         raise Refused(
-            f"until is {until!r}, not a moment", "write until='2026-12-20 14:05:00' or until=now"
+            f"until is {until!r}, not a date and time", "write until='2026-12-20 14:05:00' or until=now"
         ) from None
     if said.timestamp() != said.replace(fold=1).timestamp():
         raise Refused(

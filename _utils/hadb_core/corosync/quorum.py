@@ -12,7 +12,8 @@ from hadb_core.plan import Plan, Step
 
 PORT = 5403
 WHERE = "hadb:corosync:quorum_device"
-# ms. The device takes a silent node for dead after 1.2 times this, and no failover begins before; its own default is 10 s.
+# ms. The device takes a silent node for dead after 1.2 times this, and no failover begins before.
+# Its own default is 10 s.
 _TIMEOUT = 3000
 # A member's line of corosync-quorumtool: alive, casts its vote, name.
 _MEMBER = re.compile(r"^\s*(?:0x)?[0-9a-f]+\s+\d+\s+(NR|N?A,N?V,N?MW)\s+(\S+)", re.MULTILINE)
@@ -78,7 +79,8 @@ def plan(device: Mapping[str, Any], nodes: Mapping[str, Mapping[str, Any]], auth
         if lacking:
             raise Refused(
                 f"{' and '.join(lacking)}: no certificate for {where}",
-                f"write its minion id to {WHERE}:minion; or on a node: `corosync-qdevice-net-certutil -Q -n CLUSTER {device['address']} {' '.join(nodes)}`",
+                f"write its minion id to {WHERE}:minion; or on a node: "
+                f"`corosync-qdevice-net-certutil -Q -n CLUSTER {device['address']} {' '.join(nodes)}`",
             )
         return Plan(remarks=tuple(f"{node} cannot reach {where}." for node in silent))
     steps = (

@@ -46,7 +46,7 @@ def other_release(installed: str, running: str) -> Iterator[Reason]:
         )
     elif old > new:
         yield reason(
-            f"the database server is {names[0]}, the running one {names[1]}: a takeover changes the data for good",
+            f"the database server is {names[0]}, the running one {names[1]}: a failover changes the data for good",
             "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
             warning=True,
         )

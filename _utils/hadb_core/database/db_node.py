@@ -69,7 +69,7 @@ def plan_units(units: Mapping[str, Mapping[str, Any]], needed: str = "", started
     if needed:
         raise Refused(
             f"Pacemaker starts the database by {needed}, which it could not do any more",
-            "`salt-run hadb.adopt NODE NODE` takes over a pair that was built by hand",
+            "`salt-run hadb.adopt NODE NODE` adopts a cluster that was built by hand",
         )
     running = [name for name, unit in units.items() if unit["active"] and not started]
     if running:

@@ -1,4 +1,7 @@
-"""The server's certificate: where hadb keeps it, and whether a client would accept it. OpenSSL judges, by a handshake in memory."""
+"""The server's certificate: where hadb keeps it, and whether a client would accept it.
+
+OpenSSL judges, by a handshake in memory.
+"""
 
 from __future__ import annotations
 
@@ -69,16 +72,25 @@ def _present(server: ssl.SSLContext, material: Material) -> Iterator[str]:
     if "PRIVATE KEY-----" not in material.key:
         yield f"{WHERE}:key: holds no private key; give it as PEM, from -----BEGIN PRIVATE KEY----- on"
     elif "ENCRYPTED" in material.key:
-        yield f"{WHERE}:key: has a passphrase, which nobody types at a failover; `openssl pkey -in OLD -out NEW` takes it off"
+        yield (
+            f"{WHERE}:key: has a passphrase, which nobody types at a failover; "
+            "`openssl pkey -in OLD -out NEW` takes it off"
+        )
     else:
         try:
             with _in_memory(material.files[IDENTITY]) as path:
                 server.load_cert_chain(path)
         except ssl.SSLError as error:
             if error.reason in ("KEY_VALUES_MISMATCH", "KEY_TYPE_MISMATCH", "NO_CERTIFICATE_ASSIGNED"):
-                yield f"{WHERE}:key: is not the key of the certificate; the server's own certificate comes first, then intermediate ones"
+                yield (
+                    f"{WHERE}:key: is not the key of the certificate; "
+                    "the server's own certificate comes first, then intermediate ones"
+                )
             else:
-                yield f"{WHERE}:certificate: OpenSSL does not take it with this key ({error.reason or 'no PEM'}); correct one of them"
+                yield (
+                    f"{WHERE}:certificate: OpenSSL does not take it with this key ({error.reason or 'no PEM'}); "
+                    "correct one of them"
+                )
 
 
 def _shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> None:
@@ -97,7 +109,10 @@ def _refusal(error: ssl.SSLCertVerificationError, name: str, certificate: str) -
         return f"{where}: is not valid for {name}; get one that has this subjectAltName{instead}"
     if error.verify_code in (_NOT_YET_VALID, _EXPIRED):
         return f"{where}: {error.verify_message}, or one above it; renew it, or correct this node's clock"
-    return f"{where}: is not trusted by {WHERE}:ca ({error.verify_message}); add the intermediate certificates, or correct the CA"
+    return (
+        f"{where}: is not trusted by {WHERE}:ca ({error.verify_message}); "
+        "add the intermediate certificates, or correct the CA"
+    )
 
 
 def _alternatives(certificate: str) -> list[str]:

@@ -33,7 +33,10 @@ def of_passive(run_all: RunAll, node: str) -> list[Notice]:
 
 
 def of_heartbeat(run_all: RunAll, configuration: str = notices.OF_COROSYNC) -> list[Notice]:
-    """Return that Corosync is still waiting for a silent node, as it does for long with a long token. No attribute can tell: they travel by it."""
+    """Return that Corosync is still waiting for a silent node, as it does for long with a long token.
+
+    No attribute can tell: they travel by it.
+    """
     token = int(
         next(iter(re.findall(r"^\s*token:\s*(\d+)", files.read(configuration) or "", re.MULTILINE)), 0)
     )

@@ -31,7 +31,7 @@ def refuse_busy(sessions: Iterable[Mapping[str, Any]]) -> None:
     ]
     if named:
         raise Refused(
-            f"the server would have to roll back {', '.join(named)} while clients wait, so nothing was moved",
+            f"the server would have to roll back {', '.join(named)} during the downtime, so nothing was moved",
             "wait for it, or `KILL` it on the active node; or force=True",
         )
 

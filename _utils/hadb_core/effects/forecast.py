@@ -38,7 +38,7 @@ def of_pacemaker(
 ) -> dict[str, Any]:
     """Return the part of that which Pacemaker itself foresees."""
     if not state["running"]:
-        raise HadbError(f"cannot tell whether a takeover is possible: {state['reason']}")
+        raise HadbError(f"cannot tell whether a failover is possible: {state['reason']}")
     root = cib(run_all)
     objects = cib_plan.snapshot(root)
     cib_change.refuse_unknown(objects, resource)

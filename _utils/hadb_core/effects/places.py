@@ -15,7 +15,10 @@ KERNEL = Path("/sys/kernel/security/apparmor")
 
 
 def is_on_volume(datadir: Path) -> bool:
-    """Return whether a data directory is the volume's: a mount point is there on both nodes, and may hold the package's own instance."""
+    """Return whether a data directory is the volume's.
+
+    A mount point is there on both nodes, and may hold the package's own instance.
+    """
     return datadir.is_dir() and (
         datadir.is_mount() or (str(datadir) != PACKAGE_DATADIR and any(datadir.iterdir()))
     )

@@ -82,7 +82,7 @@ def _own(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]
     by_uuid = identity and identity["is_own"] == ipmi_answers.SAME and other not in (None, identity["guid"])
     if by_uuid or found["local"] == bmcs[peer]:
         yield {
-            "found": f"{bmcs[peer]} is the BMC of {here} itself, not of {peer}: to fence {peer} would switch {here} off",
+            "found": f"{bmcs[peer]} is the BMC of {here} itself, not of {peer}: fencing {peer} would power {here} off",
             "remedy": f"exchange `hadb:nodes:{here}:bmc:address` and `hadb:nodes:{peer}:bmc:address`, or the BMCs' cables",
         }
 

@@ -146,7 +146,7 @@ def _refuse_foreign(facts: Facts, interface: Interface, ours: Mapping[str, Inter
                 continue
             raise Refused(
                 f"interface {name} does not exist (there are {', '.join(sorted(set(links) - {'lo'}))})",
-                "correct `hadb:heartbeat:interfaces`, or check the network card",
+                "correct `hadb:heartbeat:interfaces`, or check the NIC",
             )
         if name in facts["declared"]:
             raise Refused(

@@ -44,6 +44,7 @@ def _look() -> Notice | None:
         return None
     return Notice(
         NO_VOTE,
-        f"the quorum device {host} does not vote for {' and '.join(lacking)}, so the loss of a node would stop the database",
+        f"the quorum device {host} does not vote for {' and '.join(lacking)}, "
+        "so the loss of a node would stop the database",
         "`corosync-qdevice-tool -s` there, and corosync-qnetd on the device; or take hadb:corosync:quorum_device out",
     )

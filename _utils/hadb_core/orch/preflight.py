@@ -196,8 +196,8 @@ def _firewalls(document: Document, facts: Facts) -> Iterator[Finding]:
                 node,
                 "firewall",
                 f"{', '.join(ports)} to be let in",
-                f"the packet filter's chain {chain} keeps it out",
-                f"{rules}, and the same in the file that loads the filter at boot",
+                f"the firewall's chain {chain} blocks it",
+                f"{rules}, and the same in the file that loads the firewall at boot",
             )
 
 

@@ -85,7 +85,7 @@ def _phase(data: Mapping[str, Any]) -> str:
     if data["fun"] in _SYNC:
         return "sync modules"
     only_asked = any(isinstance(one, Mapping) and one.get("test") for one in data.get("arg", ()))
-    return f"{'predict' if only_asked else 'apply'} {arguments[0] if arguments else 'highstate'}"
+    return f"{'dry run of' if only_asked else 'apply'} {arguments[0] if arguments else 'highstate'}"
 
 
 def _result(data: Mapping[str, Any]) -> str:

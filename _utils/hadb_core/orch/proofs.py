@@ -143,7 +143,7 @@ def _membership(document: Document, facts: Facts) -> Iterator[Finding]:
                 "membership",
                 f"{len(document['nodes'][node]['links'])} links",
                 str(len(known["links"])),
-                "corosync.conf in force differs from the pillar; see `corosync-cfgtool -s`",
+                "the running Corosync's configuration differs from the pillar; see `corosync-cfgtool -s`",
             )
     yield from _same_files([facts[node]["corosync"].get("saved", {}) for node in document["nodes"]])
 
@@ -259,7 +259,7 @@ def _reservations(document: Document, facts: Facts) -> Iterator[Finding]:
                 "reservations",
                 f"LUN {wwid} reserved for {owner} (key {own}, write exclusive, registrants only)",
                 f"the key that holds it is {held['key']}, the type {held['type']}",
-                f"`crm resource restart {resources.VOLUME}` reserves it anew and interrupts the database",
+                f"`crm resource restart {resources.VOLUME}` reserves it again and interrupts the database",
             )
         others = sorted(set(lun["keys"]) - {own})
         if others:

@@ -85,7 +85,7 @@ def headline(
         )
         return f"WARNING: {runs}, {node} cannot take over: {reason}"
     if device := idle_fence(cluster, where):
-        why_not = bmc or f"{device} is stopped; mend {'its BMC' if device == f'fence-{where}' else 'it'}"
+        why_not = bmc or f"{device} is stopped; fix {'its BMC' if device == f'fence-{where}' else 'it'}"
         ready = [name for name, one in _fences(cluster, where).items() if one["active"] and not one["failed"]]
         could = f"could fence it only by {', '.join(ready)}" if ready else "cannot fence it"
         return f"WARNING: {runs}, {node} {could}: {why_not}, then `crm resource cleanup {device}`"

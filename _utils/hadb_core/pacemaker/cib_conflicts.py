@@ -72,7 +72,7 @@ def _objection(claim: tuple[str, str], theirs: str, container: str, ours: str, i
     what, value = claim
     path = _PATHS.get(what) or f"hadb:vips:{ours.removeprefix('vip-')}:address"
     return Objection(
-        f"the {what} {value} ({path}) belongs to the cluster resource {theirs}, which is not hadb's: two nodes could use it at once",
+        f"the {what} {value} ({path}) belongs to the cluster resource {theirs}, which is not hadb's: both nodes could use it in a split brain",
         f"if {container} is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another {what}",
         in_force,
     )

@@ -84,10 +84,10 @@ def refuse_disruptions(found: Sequence[Action], changes: Mapping[str, Any] | Non
         )
     interrupted = "the database"
     if all(action.target.startswith("vip-") for action in found):
-        interrupted = "the clients of an address"
+        interrupted = "the clients of a VIP"
     raise Refused(
         f"this change would interrupt {interrupted}: {told}",
-        "correct the pillar; or, if you want this, choose a quiet moment and set hadb:pacemaker:allow_restart for one run",
+        "correct the pillar; or, if you want this, choose a maintenance window and set hadb:pacemaker:allow_restart for one run",
     )
 
 

@@ -42,7 +42,7 @@ def where(cluster: Cluster | None, resource: str) -> str:
         return "unknown"
     node = known["node"]
     if node and not cluster["nodes"][node]["online"]:
-        return f"unknown: on {node} at last, which is lost and not fenced yet"
+        return f"unknown: last seen on {node}, which is lost and not fenced yet"
     return node or "stopped"
 
 

@@ -105,7 +105,7 @@ def _failures(
         yield Notice(
             "resource-failed",
             f"{name} has failed there{why}",
-            f"mend that, then `crm resource cleanup {name} {node}`",
+            f"fix that, then `crm resource cleanup {name} {node}`",
         )
 
 
@@ -117,7 +117,7 @@ def _refused_probes(state: Mapping[str, Any], left: Collection[str], node: str) 
             yield Notice(
                 "probe-failed",
                 f"{name} could not be looked for there when the node joined ({one['reason'] or one['status']})",
-                f"mend that, then `crm resource cleanup {name} {node}`",
+                f"fix that, then `crm resource cleanup {name} {node}`",
             )
 
 

@@ -70,6 +70,13 @@ def line(one: Incident) -> str:
     return f"{_clock(one.at)} {', '.join(became)}{': ' if became else ''}{one.cause}"
 
 
+def row(one: Incident) -> tuple[str, ...]:
+    """Return the same in cells: when, where the database went, downtime, who was fenced, cause."""
+    ways = [outages.way(away._replace(seconds=None)) for away in one.outages]
+    lengths = [outages.length(away) or "unknown" for away in one.outages]
+    return (_clock(one.at), *(", ".join(cell) or "-" for cell in (ways, lengths, one.fenced)), one.cause)
+
+
 def journal(one: Incident) -> list[str]:
     """Return what the journals said, for a person."""
     lines = [

@@ -128,8 +128,12 @@ def way(outage: Outage) -> str:
         moved = f"again on {outage.target}"
     else:
         moved = f"{outage.source} -> {outage.target}"
-    away = "" if outage.seconds is None else ", " + f"{outage.bound} {outage.seconds:g} s".lstrip()
-    return f"{moved}{away}" + "".join(f", {trouble}" for trouble in outage.troubles)
+    return ", ".join(filter(None, (moved, length(outage), *outage.troubles)))
+
+
+def length(outage: Outage) -> str:
+    """Return the downtime for a person, ``""`` where the journals do not tell it."""
+    return "" if outage.seconds is None else f"{outage.bound} {outage.seconds:g} s".lstrip()
 
 
 def _gone(home: str, events: Sequence[Event]) -> Event | None:

@@ -145,7 +145,7 @@ def _heartbeat(seen: Seen) -> Iterator[str]:
         return
     yield f"    interfaces: [{', '.join(name for name, _ in found)}]"
     if len(found) == 1:
-        yield "    # One cable: whoever pulls it causes a takeover. Two are better, or the servers' network beside it (docs/examples/lan-link.sls)."
+        yield "    # One cable: whoever pulls it gets the passive node fenced. Two are better, or the servers' network beside it (docs/examples/lan-link.sls)."
 
 
 def _without_cables(names: Sequence[str]) -> Iterator[str]:
@@ -156,7 +156,7 @@ def _without_cables(names: Sequence[str]) -> Iterator[str]:
     yield f"    interfaces: [{', '.join(names)}]"
     yield "    manage: false  # the site configures them itself"
     if len(names) == 1:
-        yield "    # One network: when it fails, one node switches the other off. A second link or a direct cable is better."
+        yield "    # One network: when it fails, one node fences the other. A second link or a direct cable is better."
 
 
 def _storage(seen: Seen) -> Iterator[str]:

@@ -45,6 +45,6 @@ def faults(document: Document) -> Iterator[str]:
         for name in sorted(addresses) if document["pacemaker"]["agents"] == "stock" else ():
             if words[name] != name:
                 yield (
-                    f"{path}:{name}: has virtual addresses, and IPaddr2 knows it by one name on both nodes; "
-                    "write `agents: hadb` under hadb:pacemaker, or give the card that name"
+                    f"{path}:{name}: has VIPs, and IPaddr2 knows it by one name on both nodes; "
+                    "write `agents: hadb` under hadb:pacemaker, or give the NIC that name"
                 )

@@ -93,7 +93,7 @@ def _settings(
 
 
 def _accounts(accounts: Mapping[str, Mapping[str, Any]]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield each account with what holds for all its hosts. What the pillar cannot say is left out, and so left alone."""
+    """Yield each account with what holds for all its hosts. What the pillar cannot say is left alone."""
     names: dict[str, dict[str, Mapping[str, Any]]] = {}
     for who, there in accounts.items():
         name, _, host = who.rpartition("@")
@@ -111,7 +111,8 @@ def _accounts(accounts: Mapping[str, Mapping[str, Any]]) -> Iterator[tuple[str, 
             "hosts": sorted(hosts),
             **({"grants": grants} if grants else {}),
             **({"tls": True} if all(there.get("tls") for there in hosts.values()) else {}),
-            **({"plugin": db_password.ED25519} if all(there["plugin"] == db_password.ED25519 for there in hosts.values()) else {}),
+            **({"plugin": db_password.ED25519}
+               if all(there["plugin"] == db_password.ED25519 for there in hosts.values()) else {}),
         }  # fmt: skip
 
 

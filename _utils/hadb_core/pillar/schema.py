@@ -266,7 +266,7 @@ STORAGE = record(
 )
 
 VIP = record(
-    "A virtual address that follows the database.",
+    "A VIP that follows the database.",
     {
         "address": address("The address."),
         "prefix_length": number("Prefix length of its network, bits.", 1, 128)
@@ -310,7 +310,7 @@ FENCING = record(
             600,
         ),
         "delay": time(
-            "Fencing delay of the node without the database in a split brain, s; 5 more than a BMC needs to cut the power.",
+            "Fencing delay of the passive node in a split brain, s; 5 more than a BMC needs to cut the power.",
             "s",
             1,
             120,
@@ -420,7 +420,7 @@ SCHEMA: Schema = {
             "storage": STORAGE,
             "database": DATABASE,
             "backup": BACKUP,
-            "vips": mapping("The virtual addresses.", VIP, minProperties=1, maxProperties=20)
+            "vips": mapping("The VIPs.", VIP, minProperties=1, maxProperties=20)
             | {"example": {"nova": {"address": "10.20.0.50", "prefix_length": 24, "interface": "eth0"}}},
             "fencing": FENCING,
             "pacemaker": PACEMAKER,

@@ -185,10 +185,10 @@ BACKUP = record(
         ),
         "keep": number("Retention: how many backups are kept at least.", 1, 1000),
         "keep_days": number(
-            "Retention: also keep all that a restore to any moment of so many days needs.", 1, 3660
+            "Retention: also keep all that a point-in-time recovery within so many days needs.", 1, 3660
         ),
         "log": flag(
-            "Also save what is written between two backups, so that a restore can end at any moment; true, unless the "
+            "Archive the binlog for point-in-time recovery; true, unless the "
             "settings have `skip-log-bin`. Each commit then waits for a second write to the disk."
         ),
     },

@@ -7,7 +7,7 @@ from hadb_core.pillar.schema_kinds import address, interface, listing, mapping, 
 _PARAMETER = {"names": r"^[a-z][a-z0-9_]{0,63}$", "called": "small letters, digits and _"}
 
 DEVICE = record(
-    "A fence device: a switched power strip, a chassis, a hypervisor.",
+    "A fence device: a PDU, a chassis, a hypervisor.",
     {
         "agent": text(
             "Its fence agent.",
@@ -74,13 +74,14 @@ NODE = record(
                     "/redfish/v1/Systems/1",
                 ),
                 "new_password": secret(
-                    "The one to change to, for `ipmitool.change_password`; then make it `password`.", 20
+                    "The one to change to, with `salt-run hadb.rotate apply=True`; then make it `password`.",
+                    20,
                 ),
             },
             ("address", "username", "password"),
         ),
         "fencing": mapping(
-            "Other fence devices, by names of your own. They count where the BMC fails or there is none, and all of them have to switch off.",
+            "Other fence devices, by names of your own. They count where the BMC fails or there is none, and all of them have to succeed.",
             DEVICE,
             minProperties=1,
         ),

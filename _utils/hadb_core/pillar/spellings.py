@@ -59,7 +59,7 @@ TABLE = (
              "17592186044416": "16T"}, "size", readers.volume_size),
     Spelling("A netmask for a prefix length", "vips:nova:prefix_length", {"255.255.255.0": 24, "/24": 24, "'24'": 24},
              "prefix", readers.prefix_length),
-    Spelling("A prefix length behind a virtual address", "vips:nova", {"{address: 10.20.0.50/24, interface: eth0}":
+    Spelling("A prefix length behind a VIP", "vips:nova", {"{address: 10.20.0.50/24, interface: eth0}":
              {"address": "10.20.0.50", "interface": "eth0", "prefix_length": 24}}),
     Spelling("One of some words, in any letter case", "fencing:action", {"off": "off", "'OFF'": "off", "Reboot": "reboot"},
              "choice", readers.choice),

@@ -57,7 +57,7 @@ def check(said: str, effective: str, path: str, text: str, drop_ins: DropIns) ->
     if refused := complaints(said, path, text):
         raise Refused(
             f"multipath does not accept the new {path}: {'; '.join(refused)}",
-            "the old file stays in force; correct hadb:storage:multipath",
+            "the old file stays in use; correct hadb:storage:multipath",
         )
     wanted, found = settings(text), settings(effective)
     overruled = [name for name, value in wanted.items() if name in found and found[name] != value]

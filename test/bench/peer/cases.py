@@ -21,7 +21,7 @@ class Fault:
     """What is done to the node that clients write to.
 
     target, aim
-        The most that our outage may be of that with kolla-ansible's checks, and what would be nice; None: reported only.
+        The most that our outage may be of that with kolla-ansible's checks, and what would be nice; None: no target.
     followed
         Whether the clients work on until the throughput is back.
     """

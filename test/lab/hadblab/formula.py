@@ -21,7 +21,7 @@ from hadblab.topology import Topology
 
 CHECKOUT = Path(os.environ.get("HADB_LAB_FORMULA") or Path(__file__).resolve().parents[3])
 # Code that the master itself loads, so that it has to be synced there.
-_MODULES = ("_modules", "_states", "_runners", "_utils")
+_MODULES = ("_modules", "_output", "_states", "_runners", "_utils")
 _TREES = ("hadb", "_beacons", *_MODULES)
 # Three seconds on a machine at leisure.
 _SYNC_SECONDS = 300.0

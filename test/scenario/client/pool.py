@@ -18,7 +18,7 @@ from scenario.wait import TooLateError, until
 # Seconds that a connection must be old for hadb to know it.
 _KNOWN = 2.0
 _FIRST_SECONDS = 60.0
-# An attempt to connect ends after 10 s, and TCP asks again after twice the time that it has waited so far, 120 s at most.
+# An attempt to connect ends after 10 s, and TCP asks again after twice the time it has waited, 120 s at most.
 _BACK_SECONDS = 130.0
 
 

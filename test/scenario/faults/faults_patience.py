@@ -95,7 +95,7 @@ def split_unmounted(stage: Stage, seconds: int) -> None:
 
 
 def split_too_slowly(stage: Stage) -> None:
-    """Both cables are cut, and the BMCs need longer than the fencing delay: both nodes reboot, and no human is needed."""
+    """Both cables are cut, and the BMCs need longer than the fencing delay: both nodes reboot, without a human."""
     lab, began = stage.lab, time.monotonic()
     # The second node waits twice as long.
     _slow_bmcs(stage, _TOO_SLOW + (_DELAY if stage.active == min(lab.nodes) else 0))

@@ -16,12 +16,13 @@ KEY = "hadb:database:tls"
 _CA = certificates.issue("lab")
 _FIRST, _RENEWED = (certificates.issue("db", _CA, ("10.20.0.50", "10.20.0.51"), days) for days in (90, 400))
 TLS = certificates.pillar(_FIRST, _CA)
-_CLIENT = """cat >/tmp/ca.pem; MYSQL_PWD={password} mariadb --host={vip} --user=glance --ssl-ca=/tmp/ca.pem --ssl-verify-server-cert \
+_CLIENT = """cat >/tmp/ca.pem; MYSQL_PWD={password} mariadb --host={vip} --user=glance \
+--ssl-ca=/tmp/ca.pem --ssl-verify-server-cert \
     --skip-column-names --execute="SHOW STATUS LIKE 'Ssl_server_not_after'" 2>&1 || true"""
 
 
 def renew(stage: Stage) -> None:
-    """The certificate is renewed without a restart; a client that verifies it sees the new one, also after a power cut."""
+    """The certificate is renewed without a restart; a verifying client sees the new one, also after a power cut."""
     lab, server = stage.lab, stage.server(stage.active)
     assert _shows(lab, _FIRST) and not _shows(lab, _FIRST, certificates.issue("stranger"))
     with pillars.saying(lab, {KEY: certificates.pillar(_RENEWED, _CA)}):
@@ -34,7 +35,10 @@ def renew(stage: Stage) -> None:
 
 
 def grow_and_shut_down(stage: Stage) -> None:
-    """XFS grows by a LUN; then it shuts down, as after an error. Its node is fenced unless the server ends before the monitor looks."""
+    """XFS grows by a LUN; then it shuts down, as after an error.
+
+    Its node is fenced unless the server ends before the monitor looks.
+    """
     lab, size = stage.lab, f"df --output=size {stage.lab.mount} | tail -1"
     before = int(lab.ask(stage.active, size).stdout)
     pillars.send(lab, {"hadb:storage:luns": [*lab.storage["luns"], {"wwid": SPARE}]})

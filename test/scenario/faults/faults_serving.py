@@ -18,7 +18,8 @@ _ROWS = 20_000
 _DUMP_SECONDS = 330.0
 # One reads the row and changes it after the other has changed another of its columns.
 _RACE = """set -e
-mariadb nova -e 'CREATE OR REPLACE TABLE hadb_race (id INT PRIMARY KEY, a INT, b INT); INSERT INTO hadb_race VALUES (1, 0, 0)'
+mariadb nova -e 'CREATE OR REPLACE TABLE hadb_race (id INT PRIMARY KEY, a INT, b INT);
+INSERT INTO hadb_race VALUES (1, 0, 0)'
 mariadb nova -e 'BEGIN; SELECT * FROM hadb_race;
 system mariadb nova -e "UPDATE hadb_race SET b = 1"
 UPDATE hadb_race SET a = 1; COMMIT; DROP TABLE hadb_race'"""
@@ -28,7 +29,8 @@ _OVERLOADED = 45
 _CROWD = f"""mariadb-slap --create-schema=nova --no-drop --concurrency=300 --delimiter=';' --query='DO SLEEP(5);
 SET STATEMENT max_statement_time = {_OVERLOADED} FOR DO BENCHMARK(1e12, MD5(1))'"""
 
-_SORT = """mariadb nova --execute "CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400)) SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
+_SORT = """mariadb nova --execute "CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400))
+SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
 ALTER TABLE hadb_sort ADD INDEX (text); DROP TABLE hadb_sort"
 """
 
@@ -134,7 +136,8 @@ SCENARIOS = (
     Scenario("index larger than tmp", sort_on_disk),
     Scenario("commits stand still", block_commits, budget=2 * _LOCKED),
     Scenario("server overloaded", overload, budget=FAILOVER),
-    Scenario("crash loop without a peer", crash_without_a_peer, budget=FAILOVER, explained=("db-server",), cases=("D4",)),
+    Scenario("crash loop without a peer", crash_without_a_peer, budget=FAILOVER, explained=("db-server",),
+             cases=("D4",)),
     Scenario("long transaction at a switchover", switch_over_a_long_transaction, fenced=("passive",), budget=FAILOVER),
     Scenario("hot pages after a power cut", start_warm, fenced=("active",), budget=FAILOVER, cases=("A1",)),
 )  # fmt: skip

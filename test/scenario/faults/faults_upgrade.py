@@ -30,7 +30,7 @@ def upgrade_both(stage: Stage) -> None:
         boots[node] = lab.ask(node, BOOT).stdout
     command = ("salt-run", "--out=json", "hadb.maintain", "upgrade=True")
     told = document(lab.verb(*command, check=False, timeout=ORCHESTRATION_SECONDS))
-    assert told.get("result") == f"all proofs hold; {stage.passive} has the database", told
+    assert told.get("result") == f"all checks pass; {stage.passive} has the database", told
     for node, boot in boots.items():
         assert lab.ask(node, f"dpkg-query --show --showformat='${{Version}}' {_NAME}").stdout == "2", (
             f"{node} has not got it"

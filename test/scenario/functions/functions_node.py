@@ -119,7 +119,7 @@ RUNNER = (
     Runner("hadb.verify", MASTER, {}, lambda a, k: set(a.values()) == {"proven"}),
     Runner("hadb.pending", MASTER, {}, lambda a, k: a == {"waiting": {}}),
     Runner("hadb.rotate", MASTER, {}, lambda a, k: a["result"] == "the pillar replaces no password"),
-    Runner("hadb.rotate", MASTER, {"key": True}, lambda a, k: a["result"] == "Corosync has a new key, and all proofs hold"),
+    Runner("hadb.rotate", MASTER, {"key": True}, lambda a, k: a["result"] == "Corosync has a new key, and all checks pass"),
     # There and back: what comes after relies on who is active.
     Runner("hadb.switchover", MASTER, {}, lambda a, k: a["result"] == f"{k.passive} has the database" and a["outage"].endswith(" s")),
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),
@@ -127,8 +127,8 @@ RUNNER = (
            and a["history"][-1].count("hadb.switchover") == 1),
     Runner("hadb.why", MASTER, {}, lambda a, k: f" {k.passive} -> {k.active}, " in a["cause"] and len(a["journals"]) > 3),
     Runner("hadb.maintain", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} is empty")),
-    Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is back, all proofs hold")),
-    Runner("hadb.drill", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} would lose its power, then {k.active}")),
+    Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is back, all checks pass")),
+    Runner("hadb.drill", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} would be fenced, then {k.active}")),
     Runner("hadb.drill", MASTER, {"yes": True}, lambda a, k: k.passive in a["result"]
            and float(a["outage"][k.passive].split()[0]) < 5 < float(a["outage"][k.active].split()[0])),
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),

@@ -28,7 +28,8 @@ COROSYNC = corosync_conf.parse(
     "quorum {\nprovider: corosync_votequorum\ntwo_node: 1\n}\n"
 )
 SEEN = {
-    f"db{n}": {"hostname": f"db{n}", "address": f"10.20.0.1{n}", "bmc": "", "interfaces": {"vec0": [f"10.20.0.1{n}/24"], "vec1": [f"172.16.1.{n}/24"]}}
+    f"db{n}": {"hostname": f"db{n}", "address": f"10.20.0.1{n}", "bmc": "",
+               "interfaces": {"vec0": [f"10.20.0.1{n}/24"], "vec1": [f"172.16.1.{n}/24"]}}
     for n in (1, 2)
 }  # fmt: skip
 ACCOUNT = {
@@ -62,8 +63,10 @@ def adopted(cib=CIB, corosync=COROSYNC, server=SERVER):
     text = corosync_conf.render(corosync)
     told = {
         "objects": {name: shown_all(facts) for name, facts in cib_plan.snapshot(cib).items()}, "corosync": text,
-        "addresses": {f"db{n}-hb": [f"172.16.1.{n}"] for n in (1, 2)}, "luns": {"36001405a1b2c3d4e5f60718293a4b5c6": "db-vg"},
-        "server": server, "options": server["options"], "user": {"name": "mysql", "group": "mysql", "uid": 107, "gid": 115},
+        "addresses": {f"db{n}-hb": [f"172.16.1.{n}"] for n in (1, 2)},
+        "luns": {"36001405a1b2c3d4e5f60718293a4b5c6": "db-vg"},
+        "server": server, "options": server["options"],
+        "user": {"name": "mysql", "group": "mysql", "uid": 107, "gid": 115},
     }  # fmt: skip
     try:
         written = json.dumps(living.pillar(SEEN, dict.fromkeys(SEEN, told)))
@@ -180,7 +183,10 @@ def test_any_account_is_shown_and_none_is_changed(name, host, plugin, tls):
 
 
 GROUP = "lvm-fs-ip-mysql-g"
-VIP = '<primitive id="api_vip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="a"><nvpair id="b" name="ip" value="10.20.0.60"/></instance_attributes></primitive>'
+VIP = (
+    '<primitive id="api_vip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="a">'
+    '<nvpair id="b" name="ip" value="10.20.0.60"/></instance_attributes></primitive>'
+)
 
 
 def test_a_ban_and_a_rule_on_ping_stay_for_hadbs_group():
@@ -222,8 +228,11 @@ def test_a_bmc_on_another_port_stays_a_device_of_the_sites():
     ("where", "xml", "told"),
     [
         (".//resources", '<primitive id="sbd" class="stonith" type="fence_sbd"/>', "does not support SBD"),
-        (".//primitive[@class='stonith']", '<meta_attributes id="m"><nvpair id="n" name="provides" value="unfencing"/></meta_attributes>', "does not unfence"),
-        (".//group", '<meta_attributes id="m"><nvpair id="n" name="is-managed" value="false"/></meta_attributes>', "this hold would end"),
+        (".//primitive[@class='stonith']",
+         '<meta_attributes id="m"><nvpair id="n" name="provides" value="unfencing"/></meta_attributes>',
+         "does not unfence"),
+        (".//group", '<meta_attributes id="m"><nvpair id="n" name="is-managed" value="false"/></meta_attributes>',
+         "this hold would end"),
         ("configuration", f'<tags><tag id="t"><obj_ref id="{GROUP}"/></tag></tags>', f"refers to {GROUP}"),
     ],
 )  # fmt: skip

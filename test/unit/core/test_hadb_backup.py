@@ -75,7 +75,7 @@ def test_the_end_of_the_archive_is_told_and_a_peer_with_more_of_it_named(nodes: 
 
 
 def test_what_cannot_be_done_is_refused_with_the_remedy(nodes: FakeMaster, runner) -> None:
-    assert "'yesterday', not a moment" in runner.restore(until="yesterday")["error"]
+    assert "'yesterday', not a date and time" in runner.restore(until="yesterday")["error"]
     assert "only for the whole database" in runner.restore(until="now", database="glance")["error"]
     assert "takes no backup" in runner.restore(NAME, undo=True)["error"]
     nodes.answers["dbbackup_restore"] = {}

@@ -86,7 +86,7 @@ def work_found(master: FakeMaster) -> dict[str, Any]:
 def test_what_the_look_was_told_serves_the_steps_after_it_and_only_once() -> None:
     master = looked()
     found = work_found(master)
-    assert (found["comment"], found["changes"]) == ("All is done, and every proof holds", {})
+    assert (found["comment"], found["changes"]) == ("Nothing to do, and all checks pass", {})
     ask, known = master.module.ask, master.module.facts
     assert ask("corosync.pending", nodes=NODES)["found"] == dict.fromkeys(NODES, PENDING)
     assert known(["clients"])["db1"]["clients"] != ["asked again"]

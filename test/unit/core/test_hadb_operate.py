@@ -126,7 +126,7 @@ def test_a_test_changes_nothing(operator: Operator) -> None:
         operator.runner.maintain("db1", test=True)["result"]
         == "db1 would be in standby, and db2 have the database"
     )
-    assert operator.runner.maintain("db2", done=True, test=True) == {"result": "db2 would be taken back"}
+    assert operator.runner.maintain("db2", done=True, test=True) == {"result": "db2 would be brought online"}
     assert operator.done == []
 
 
@@ -189,7 +189,7 @@ def test_a_node_is_back_when_it_could_take_over_and_everything_is_proven(
     monkeypatch.setattr(hadb_pair, "PAUSE", 0)
     operator.nodes.answers["pacemaker_takeover"] = [both(BANNED), both(READY)]
     assert operator.runner.maintain("db2", done=True) == {
-        "result": "db2 is back, all proofs hold, and db2 can take over"
+        "result": "db2 is back, all checks pass, and db2 can take over"
     }
     operator.nodes.answers["pacemaker_takeover"] = both(READY)
     operator.proofs = {"cluster": "db2 is not online", "retcode": 1}
@@ -226,7 +226,7 @@ def test_both_nodes_are_upgraded_with_one_switchover(
     }
     assert operator.done == []
     told = operator.runner.maintain(upgrade=True)
-    assert (told["result"], told["outage"]) == ("all proofs hold; db2 has the database", "7.4 s")
+    assert (told["result"], told["outage"]) == ("all checks pass; db2 has the database", "7.4 s")
     done = [step for step in operator.done if step[0] != "pacemaker.takeover"]
     assert done == [
         ("pacemaker.standby", ["db2"]),
@@ -295,7 +295,7 @@ def test_a_silent_node_does_not_keep_the_other_one_from_being_asked(operator: Op
     assert operator.runner.switchover()["outage"] == "7.4 s"
     assert [nodes for name, nodes, _ in operator.nodes.asked if name == "pacemaker.move"] == [["db2"]]
     operator.nodes.answers["hadb_facts"] = both(SILENT)
-    assert "no node tells how the cluster is" in operator.runner.switchover()["error"]
+    assert "no node reports the cluster's status" in operator.runner.switchover()["error"]
 
 
 WAITS = {"max_connections": {"file": "500", "in_force": "4096"}}
@@ -310,7 +310,7 @@ def test_what_waits_is_asked_of_the_node_with_the_database(operator: Operator) -
 
 def test_what_a_running_server_takes_costs_no_outage(operator: Operator) -> None:
     operator.nodes.answers["dbinstance_settle"] = {"db1": {"done": WAITS, "left": {}}}
-    assert operator.runner.pending(apply=True) == {"result": "everything is in force", "online": WAITS}
+    assert operator.runner.pending(apply=True) == {"result": "all settings are applied", "online": WAITS}
     assert operator.done == []
 
 
@@ -319,7 +319,7 @@ def test_what_only_a_start_changes_costs_one_switchover(operator: Operator) -> N
     operator.nodes.answers["dbinstance_pending"] = {"db2": {}}
     answer = operator.runner.pending(apply=True)
     assert answer == {
-        "result": "everything is in force; db2 has the database",
+        "result": "all settings are applied; db2 has the database",
         "online": WAITS,
         "outage": "7.4 s",
     }
@@ -348,7 +348,7 @@ def test_a_drill_cuts_the_power_of_both_nodes_the_passive_one_first(operator: Op
 def test_a_drill_whose_node_goes_off_itself_says_that_the_bmcs_may_be_exchanged(operator: Operator) -> None:
     operator.nodes.answers["pacemaker_fence"] = {}
     told = operator.drill(yes=True)["error"]
-    assert "db1 was to switch db2 off, and does not answer any more" in told
+    assert "db1 was to fence db2, and does not answer any more" in told
     assert "exchange `hadb:nodes:db1:bmc:address` and `hadb:nodes:db2:bmc:address`" in told
 
 

@@ -58,7 +58,7 @@ def test_an_account_with_two_passwords_is_named(nodes: FakeMaster, runner) -> No
 
 
 def test_both_nodes_have_the_new_key_before_corosync_reads_it(nodes: FakeMaster, runner) -> None:
-    assert runner.rotate(key=True)["result"] == "Corosync has a new key, and all proofs hold"
+    assert runner.rotate(key=True)["result"] == "Corosync has a new key, and all checks pass"
     given = [(by, how["arg"]) for name, by, how in nodes.asked if name == "corosync.authkey_import"]
     assert given == [(["db1"], ["for 1"]), (["db2"], ["for 2"])]
     assert nodes.questions[-1] == "corosync.reload" and nodes.questions.count("corosync.reload") == 1

@@ -463,14 +463,14 @@ def test_a_silent_node_is_told_once(master):
     assert master.runner.verify() == snapshot(
         {
             "nodes": "db2, minion: no answer from its Salt minion. What to do: check that the node is up and salt-minion is running",
-            "volume": "not proven: both nodes have to answer",
-            "membership": "not proven: both nodes have to answer",
-            "cluster": "not proven: both nodes have to answer",
-            "fencing": "not proven: both nodes have to answer",
-            "reservations": "not proven: both nodes have to answer",
-            "placement": "not proven: both nodes have to answer",
-            "clients": "not proven: both nodes have to answer",
-            "takeover": "not proven: both nodes have to answer",
+            "volume": "not checked: both nodes have to answer",
+            "membership": "not checked: both nodes have to answer",
+            "cluster": "not checked: both nodes have to answer",
+            "fencing": "not checked: both nodes have to answer",
+            "reservations": "not checked: both nodes have to answer",
+            "placement": "not checked: both nodes have to answer",
+            "clients": "not checked: both nodes have to answer",
+            "takeover": "not checked: both nodes have to answer",
             "retcode": 1,
         }
     )

@@ -120,7 +120,7 @@ def ret(returned: Any, **data: Any) -> tuple[str, dict[str, Any]]:
     ({"fun": "state.apply", "minions": ["db1"]}, "apply highstate: db1 ..."),
     ({"arg": [{"__kwarg__": True}]}, "apply highstate: db1 ..."),
     ({"arg": ["hadb.cluster", "x"]}, "apply hadb.cluster: db1 ..."),
-    ({"arg": ["hadb", {"__kwarg__": True, "test": True}]}, "predict hadb: db1 ..."),
+    ({"arg": ["hadb", {"__kwarg__": True, "test": True}]}, "dry run of hadb: db1 ..."),
     ({"fun": "hadb.facts", "arg": ["x", ["cluster", "bmc"]]}, "look at cluster, bmc: db1 ..."),
     ({"fun": "hadb.facts"}, "look at : db1 ..."),
     ({"fun": "hadb.facts", "arg": []}, "look at : db1 ..."),

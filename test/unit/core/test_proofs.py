@@ -283,7 +283,7 @@ def test_without_the_resource_or_pacemaker_no_node_may_have_the_volume(path, val
         "db1, membership: expected link 0 (172.16.1.1) connected to db2; found no connection. "
         "What to do: check that cable; the other links carry the cluster meanwhile",
         "db1, membership: expected 2 links; found 1. "
-        "What to do: corosync.conf in force differs from the pillar; see `corosync-cfgtool -s`"])),
+        "What to do: the running Corosync's configuration differs from the pillar; see `corosync-cfgtool -s`"])),
 ])  # fmt: skip
 def test_of_the_membership(path, value, wanted):
     assert told("membership", broken(path, value)) == wanted

@@ -1,4 +1,4 @@
-"""Accounts from a directory, blank nodes, masters that are not root or are a node, and the package's own data directory."""
+"""Accounts from a directory, blank nodes, masters that are not root or are a node, the package's data directory."""
 
 from __future__ import annotations
 

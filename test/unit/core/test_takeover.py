@@ -53,7 +53,7 @@ def test_certificates_of_two_authorities_are_told():
 
 READY = {"ready": True, "node": "db2", "obstacles": []}
 HELD = {"ready": False, "node": "db2", "obstacles": [STANDBY]}
-LOST = "unknown: on db1 at last, which is lost and not fenced yet"
+LOST = "unknown: last seen on db1, which is lost and not fenced yet"
 
 
 def without_fencing() -> dict[str, Any]:
@@ -69,7 +69,7 @@ def test_a_second_device_is_told_where_the_bmc_is_silent():
     known["resources"]["fence-db1-b"] = {"active": True, "failed": False}
     assert "cannot fence it: fence-db1 is stopped" in headline(known, "db1", READY, [])
     known["resources"]["fence-db1-strip"] = {"active": True, "failed": False}
-    assert "could fence it only by fence-db1-strip: fence-db1 is stopped; mend its BMC" in headline(
+    assert "could fence it only by fence-db1-strip: fence-db1 is stopped; fix its BMC" in headline(
         known, "db1", READY, []
     )
 
@@ -94,7 +94,7 @@ def test_a_second_device_is_told_where_the_bmc_is_silent():
             without_fencing(),
             "db1",
             READY,
-            "WARNING: database on db1, db2 cannot fence it: fence-db1 is stopped; mend its BMC, then `crm resource cleanup fence-db1`",
+            "WARNING: database on db1, db2 cannot fence it: fence-db1 is stopped; fix its BMC, then `crm resource cleanup fence-db1`",
         ),
         (cluster(), "stopped", READY, "DOWN: the database is stopped; the first cause"),
         (cluster(), LOST, READY, f"UNKNOWN: the database is {LOST}; the first cause"),
@@ -117,7 +117,7 @@ def test_a_stopped_device_of_another_kind_is_not_called_a_bmc():
     known["resources"]["fence-db1-strip"] = {"active": False, "failed": False}
     line = headline(known, "db1", READY, [])
     assert line.endswith(
-        "by fence-db1: fence-db1-strip is stopped; mend it, then `crm resource cleanup fence-db1-strip`"
+        "by fence-db1: fence-db1-strip is stopped; fix it, then `crm resource cleanup fence-db1-strip`"
     )
 
 

@@ -30,7 +30,7 @@ def test_a_server_that_is_older_than_the_data_cannot_run_it() -> None:
     assert list(db_fitness.other_release(HERE, "10.6.1-MariaDB")) == snapshot(
         [
             {
-                "found": "the database server is 10.11, the running one 10.6: a takeover changes the data for good",
+                "found": "the database server is 10.11, the running one 10.6: a failover changes the data for good",
                 "remedy": "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
                 "warning": True,
             }

@@ -72,7 +72,7 @@ def test_what_pacemaker_has_started_by_a_unit_runs_on_and_what_it_would_start_is
     with pytest.raises(Refused) as error:
         db_node.plan_units(units, needed="mariadb.service", started=True)
     assert str(error.value) == snapshot(
-        "Pacemaker starts the database by mariadb.service, which it could not do any more. What to do: `salt-run hadb.adopt NODE NODE` takes over a pair that was built by hand"
+        "Pacemaker starts the database by mariadb.service, which it could not do any more. What to do: `salt-run hadb.adopt NODE NODE` adopts a cluster that was built by hand"
     )
 
 

@@ -80,7 +80,7 @@ def test_exchanged_addresses_are_found_by_the_identity_of_the_machines(
         [
             {
                 "warning": False,
-                "found": "10.20.0.102 is the BMC of db1 itself, not of db2: to fence db2 would switch db1 off",
+                "found": "10.20.0.102 is the BMC of db1 itself, not of db2: fencing db2 would power db1 off",
                 "remedy": "exchange `hadb:nodes:db1:bmc:address` and `hadb:nodes:db2:bmc:address`, or the BMCs' cables",
             }
         ]

@@ -1,4 +1,7 @@
-"""Whether a Redfish account may switch the power. The documents have the form of DSP0268; the lab's emulator has no accounts."""
+"""Whether a Redfish account may switch the power.
+
+The documents have the form of DSP0268; the lab's emulator has no accounts.
+"""
 
 import pytest
 

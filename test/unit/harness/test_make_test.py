@@ -37,6 +37,9 @@ def checkout(tmp_path: Path) -> Path:
         _program(tmp_path / "cache" / venv / "bin/pytest", PYTEST)
         for name in ("ruff", "yamllint", "vermin", "mypy"):
             _program(tmp_path / "cache" / venv / "bin" / name, f"#!/bin/sh\n! grep -qx {name} red\n")
+    _program(tmp_path / "cache/venv/bin/shellcheck", "#!/bin/sh\n")
+    (tmp_path / "test/older").mkdir()
+    (tmp_path / "test/older/shell.txt").touch()
     (tmp_path / "red").touch()
     return tmp_path
 
@@ -52,6 +55,7 @@ def make_test(checkout: Path) -> tuple[int, list[str]]:
     env = {
         name: value for name, value in os.environ.items() if not name.startswith("MAKE") and name != "MFLAGS"
     }
+    env["PATH"] = f"{checkout}/cache/venv/bin:{env['PATH']}"
     done = subprocess.run(argv, cwd=checkout, env=env, capture_output=True, text=True, check=False)
     return done.returncode, done.stdout.splitlines()
 

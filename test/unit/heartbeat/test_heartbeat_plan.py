@@ -376,7 +376,7 @@ def refusal(found: dict[str, Any], *want: Interface) -> str:
     ("links", "want", "words"),
     [
         ({}, Interface("vec9", "172.16.9.1/24"),
-         snapshot('interface vec9 does not exist (there are vec0, vec1, vec2). What to do: correct `hadb:heartbeat:interfaces`, or check the network card')),
+         snapshot('interface vec9 does not exist (there are vec0, vec1, vec2). What to do: correct `hadb:heartbeat:interfaces`, or check the NIC')),
         ({}, Interface("vec0", "172.16.9.1/24"),
          snapshot('vec0 is configured in /etc/network/interfaces. What to do: remove it there, or configure it by hand and set hadb:heartbeat:manage to false, or give hadb another interface')),
         ({"bond1": link_told()}, BOND_TOLD,

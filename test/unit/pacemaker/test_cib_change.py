@@ -295,7 +295,7 @@ def test_why_a_disruption_is_refused_is_told() -> None:
     stop, fence = Action("stop", "db-fs", "db1", ""), Action("fence", "db2", "", "gone")
     assert refusal(lambda: refuse_disruptions([stop, stop])) == (
         snapshot(
-            "this change would interrupt the database: stop db-fs on db1; stop db-fs on db1. What to do: correct the pillar; or, if you want this, choose a quiet moment and set hadb:pacemaker:allow_restart for one run"
+            "this change would interrupt the database: stop db-fs on db1; stop db-fs on db1. What to do: correct the pillar; or, if you want this, choose a maintenance window and set hadb:pacemaker:allow_restart for one run"
         )
     )
     assert refusal(lambda: refuse_disruptions([stop, fence])) == (

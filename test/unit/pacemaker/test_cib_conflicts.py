@@ -38,9 +38,9 @@ def test_the_resource_that_has_the_volume_and_the_address_is_named() -> None:
     with refused(
         Refused,
         snapshot("""\
-the address 10.20.0.50 (hadb:vips:nova:address) belongs to the cluster resource p_ip, which is not hadb's: two nodes could use it at once. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another address
-the device /dev/db-vg/db-vol (hadb:storage:lv) belongs to the cluster resource p_fs, which is not hadb's: two nodes could use it at once. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another device
-the mount point /dbmnt (hadb:storage:filesystem:mount_point) belongs to the cluster resource p_fs, which is not hadb's: two nodes could use it at once. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another mount point\
+the address 10.20.0.50 (hadb:vips:nova:address) belongs to the cluster resource p_ip, which is not hadb's: both nodes could use it in a split brain. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another address
+the device /dev/db-vg/db-vol (hadb:storage:lv) belongs to the cluster resource p_fs, which is not hadb's: both nodes could use it in a split brain. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another device
+the mount point /dbmnt (hadb:storage:filesystem:mount_point) belongs to the cluster resource p_fs, which is not hadb's: both nodes could use it in a split brain. What to do: if g_mysql is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another mount point\
 """),
     ):
         plan(site(f'<group id="g_mysql">{members}</group>'), wanted(captured()))

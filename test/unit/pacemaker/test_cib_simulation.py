@@ -63,7 +63,7 @@ def test_an_unknown_word_counts_as_a_disruption():
 def test_refuses_to_interrupt_the_database():
     with refused(
         Refused,
-        "this change would interrupt the database: stop db-fs on db1. What to do: correct the pillar; or, if you want this, choose a quiet moment and set hadb:pacemaker:allow_restart for one run",
+        "this change would interrupt the database: stop db-fs on db1. What to do: correct the pillar; or, if you want this, choose a maintenance window and set hadb:pacemaker:allow_restart for one run",
     ):
         refuse_disruptions([Action("stop", "db-fs", "db1", "")])
 

@@ -131,11 +131,11 @@ def test_a_lun_without_a_path_that_works_is_named(node: Node) -> None:
         (lambda node: node.settings(interfaces="eth0 eth5"), "there is no interface eth5 for the virtual addresses"),
         (
             lambda node: (node.home / "cards/eth0/carrier").write_text("0\n"),
-            "the interface eth0 of the virtual addresses has no link",
+            "the interface eth0 of the VIPs has no link",
         ),
         (
             lambda node: (node.home / "cards/eth0/carrier").unlink(),
-            "the interface eth0 of the virtual addresses has no link",
+            "the interface eth0 of the VIPs has no link",
         ),
         (lambda node: (node.home / "mounts").write_text("/dev/sda1 / ext4 ro,relatime 0 0\n"), "the root filesystem takes no writes"),
     ],

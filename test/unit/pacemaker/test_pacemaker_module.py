@@ -185,7 +185,7 @@ def test_a_change_that_restarts_the_database_is_refused_before_anything_is_writt
     expect_judgement(commands, real, "crm_simulate-restart")
     with refused(
         Refused,
-        "this change would interrupt the database: restart db-server on db1 (required vip-nova start); restart vip-nova on db1 (resource definition change) [ip 10.20.0.50 -> 10.20.0.60]. What to do: correct the pillar; or, if you want this, choose a quiet moment and set hadb:pacemaker:allow_restart for one run",
+        "this change would interrupt the database: restart db-server on db1 (required vip-nova start); restart vip-nova on db1 (resource definition change) [ip 10.20.0.50 -> 10.20.0.60]. What to do: correct the pillar; or, if you want this, choose a maintenance window and set hadb:pacemaker:allow_restart for one run",
     ):
         module.apply(changed())
 

@@ -97,7 +97,7 @@ def test_a_node_says_in_one_line_how_things_are(
 def test_without_a_cluster_nothing_is_said(module: SimpleNamespace, commands: Commands) -> None:
     commands.expect(QUERY, code=102)
     with pytest.raises(
-        HadbError, match="cannot tell whether a takeover is possible: Pacemaker does not run here"
+        HadbError, match="cannot tell whether a failover is possible: Pacemaker does not run here"
     ):
         module.takeover()
 
@@ -166,12 +166,12 @@ def test_what_has_failed_as_often_as_it_may_is_told_with_the_last_reason(
             (
                 "resource-failed",
                 "db-lvm has failed there",
-                "mend that, then `crm resource cleanup db-lvm db2`",
+                "fix that, then `crm resource cleanup db-lvm db2`",
             ),
             (
                 "resource-failed",
                 "db-server has failed there (the disk is full)",
-                "mend that, then `crm resource cleanup db-server db2`",
+                "fix that, then `crm resource cleanup db-server db2`",
             ),
         ]
     )
@@ -235,7 +235,7 @@ def test_a_missing_agent_and_a_configuration_that_is_not_saved_are_told(
     missing, unsaved = module.unfit({})
     assert missing["found"] == "agents are missing: ocf:heartbeat:LVM-activate" and not missing["warning"]
     assert (
-        unsaved["found"].startswith("the saved cluster configuration is older (2) than the one in force")
+        unsaved["found"].startswith("the saved cluster configuration is older (2) than the live one")
         and unsaved["warning"]
     )
 

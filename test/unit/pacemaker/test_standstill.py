@@ -70,7 +70,7 @@ def test_fencing_that_fails_is_told_with_what_a_human_can_do(real: Real) -> None
 def test_what_ran_on_a_lost_node_is_not_known_to_run(real: Real) -> None:
     # crm_mon itself says "Started db1" and "active" of a node that has no power.
     assert where(status(real("crm_mon-unfenced")), "db-lvm") == snapshot(
-        "unknown: on db1 at last, which is lost and not fenced yet"
+        "unknown: last seen on db1, which is lost and not fenced yet"
     )
 
 

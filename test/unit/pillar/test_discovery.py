@@ -114,7 +114,7 @@ def test_without_a_cable_the_nodes_hear_each_other_in_networks_that_are_not_the_
         del one["interfaces"]["br1"]
     text = discovery.pillar(seen, "10.20.0.13")
     assert faults(filled(text)) == []
-    assert "One network: when it fails, one node switches the other off" in text
+    assert "One network: when it fails, one node fences the other" in text
 
 
 def test_servers_that_name_their_cards_differently_keep_their_names(seen: dict[str, Any]) -> None:

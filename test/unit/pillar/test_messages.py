@@ -469,11 +469,7 @@ REFUSED = [
     (
         "database:bind_address",
         "10.20.0.11",
-        snapshot(
-            [
-                "hadb:database:bind_address: is '10.20.0.11', which is no virtual address; write `bind_address: '*'`"
-            ]
-        ),
+        snapshot(["hadb:database:bind_address: is '10.20.0.11', which is no VIP; write `bind_address: '*'`"]),
     ),
     (
         "storage:filesystem:mount_point",

@@ -99,7 +99,7 @@ def test_lvm_reads_a_configuration_before_it_is_in_force(node, tmp_path):
     node.codes["lvmconfig"], node.err["lvmconfig"] = 5, '  Configuration setting "devices/broken" unknown.\n'
     with refused(
         Refused,
-        'LVM does not accept the new {file}: Configuration setting "devices/broken" unknown. (broken = 1). What to do: the old file stays in force; correct hadb:storage:lvm',
+        'LVM does not accept the new {file}: Configuration setting "devices/broken" unknown. (broken = 1). What to do: the old file stays in use; correct hadb:storage:lvm',
         file=file,
     ):
         node.write_lvmlocal(str(file), "broken = 1")
@@ -132,7 +132,7 @@ def test_a_multipath_conf_that_multipath_refuses_leaves_the_old_one_in_place(
     node.err["unshare"] = f"1.2 | {file} line 1, invalid keyword: new\n"
     with refused(
         Refused,
-        "multipath does not accept the new {file}: {file} line 1, invalid keyword: new (new). What to do: the old file stays in force; correct hadb:storage:multipath",
+        "multipath does not accept the new {file}: {file} line 1, invalid keyword: new (new). What to do: the old file stays in use; correct hadb:storage:multipath",
         file=file,
     ):
         node.write_multipath_conf(str(file), "new")

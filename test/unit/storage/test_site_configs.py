@@ -150,5 +150,5 @@ def test_what_multipath_says_against_the_file_is_told_with_the_line() -> None:
     with pytest.raises(Refused) as error:
         multipath_site.check(said, "", PATH, "a\nb\nc\nd\n\tfind_multipath no\n", {})
     assert str(error.value) == snapshot(
-        "multipath does not accept the new /etc/multipath.conf: /etc/multipath.conf line 5, invalid keyword in the defaults section: find_multipath (find_multipath no). What to do: the old file stays in force; correct hadb:storage:multipath"
+        "multipath does not accept the new /etc/multipath.conf: /etc/multipath.conf line 5, invalid keyword in the defaults section: find_multipath (find_multipath no). What to do: the old file stays in use; correct hadb:storage:multipath"
     )

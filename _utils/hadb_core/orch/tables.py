@@ -1,0 +1,70 @@
+"""Status, history and backups as a person reads them on a terminal. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+Row = Sequence[str]
+
+
+def status(found: Mapping[str, Any]) -> str:
+    """Return the result of ``hadb.status``: its first line, a row for each node, and what else is to be told."""
+    nodes, active = found["nodes"], found["database"]
+    placed = {**found["vips"], **found["fencing"]}
+
+    def row(node: str) -> Row:
+        role = "-" if active not in nodes else "active" if node == active else "passive"
+        runs = (
+            ", ".join(name for name, at in found[kind].items() if at == node) for kind in ("vips", "fencing")
+        )
+        return (node, role, *(names or "-" for names in runs), nodes[node])
+
+    return _parts(
+        found["cluster"],
+        _columns(("NODE", "ROLE", "VIPS", "FENCE DEVICES", "STATE"), map(row, nodes)),
+        _listed("On no node", (f"{name}: {at}" for name, at in placed.items() if at not in nodes)),
+        _listed("Waiting for", found["waits_for"]),
+        _listed("Failed actions", found["failures"]),
+        _listed("Held by an operator", found["holds"]),
+        _listed("Last fenced", _pairs(found["fencing_proven"])),
+    )
+
+
+def history(rows: Sequence[Row], days: float, unread: Mapping[str, str]) -> str:
+    """Return the rows of :func:`hadb_core.past.incidents.row`, and the nodes whose journal is missing."""
+    table = _columns(("WHEN", "DATABASE", "DOWNTIME", "FENCED", "CAUSE"), rows)
+    return _parts(
+        table or f"No outage or fencing in the last {days:g} days", _listed("Not read", _pairs(unread))
+    )
+
+
+def backups(found: Mapping[str, Any], rows: Mapping[str, Row]) -> str:
+    """Return the result of ``hadb.backup``; ``rows`` has size, server and origin by name."""
+    table = _columns(("BACKUP", "SIZE", "SERVER", "ORIGIN"), ((name, *rows[name]) for name in sorted(rows)))
+    return _parts(
+        found.get("result", ""),
+        table or "No backups",
+        _listed("Point-in-time recovery", found["restorable"]),
+        _listed("Skipped", _pairs(found.get("skipped", {}))),
+    )
+
+
+def _columns(heads: Row, rows: Iterable[Row]) -> str:
+    lines = [heads, *rows]
+    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
+    padded = ("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)
+    return "\n".join(padded) if len(lines) > 1 else ""
+
+
+def _listed(title: str, items: Iterable[str]) -> str:
+    lines = "".join(f"\n  {item}" for item in items)
+    return lines and f"{title}:{lines}"
+
+
+def _pairs(told: Mapping[str, str]) -> list[str]:
+    return [f"{name}: {text}" for name, text in told.items()]
+
+
+def _parts(*parts: str) -> str:
+    return "\n\n".join(filter(None, parts))
