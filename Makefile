@@ -116,7 +116,7 @@ upgrade: setup ## clusters that earlier releases built get today's formula, and 
 	mkdir -p build
 	$(VENV)/bin/pytest -q test/scenario/test_upgrade.py --junit-xml=build/upgrade.xml
 
-sites: setup ## build and break sites that differ from the lab's own, and write README's table of them. SITES='lan or bond' for some
+sites: setup ## build and break sites that differ from the lab's own, and write their table in docs/performance.md. SITES='lan or bond' for some
 	$(VENV)/bin/pytest -q test/scenario/test_sites.py $(if $(SITES),-k '$(SITES)') --junit-xml=build/sites.xml; \
 	    code=$$?; PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.sites && exit $$code
 

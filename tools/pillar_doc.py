@@ -42,6 +42,9 @@ Letter case counts for names of databases, accounts, volume groups and in secret
 def document() -> str:
     """Return the whole page."""
     defaults = yaml.safe_load((ROOT / "hadb/parameters/defaults.yaml").read_text())
+    defaults["packages"] = yaml.safe_load((ROOT / "hadb/parameters/os_family/Debian.yaml").read_text())[
+        "packages"
+    ]
     keys = "".join(
         f"| `{key}` | {what} | {accepted} | {default} |\n"
         for key, what, accepted, default in rows(SCHEMA, defaults, "")
@@ -76,6 +79,9 @@ def rows(
         part = schema.get(kind)
         if isinstance(part, Mapping) and (part.get("properties") or part.get("additionalProperties")):
             name = "NAME" if kind == "additionalProperties" else "[]"
+            for key, value in defaults.items() if isinstance(defaults, Mapping) else ():
+                shown = yaml.safe_dump(value, default_flow_style=True, sort_keys=False).strip()
+                yield f"{path}:{key}", "", "mapping", f"`{shown}`"
             yield from rows(part, None, f"{path}:{name}")
 
 

@@ -1,4 +1,4 @@
-# Nodes in two rooms with switches between them: more patience before a silent node counts as lost.
+# Nodes in two rooms with switches between them: longer timeouts before a silent node counts as lost.
 hadb:
   nodes:
     db1:

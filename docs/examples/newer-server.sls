@@ -1,4 +1,4 @@
-# A newer server in the place of a broken one. It calls its cards otherwise, and the cluster need not know.
+# A newer server in the place of a broken one. It calls its NICs otherwise, and the cluster need not know.
 hadb:
   nodes:
     db1:

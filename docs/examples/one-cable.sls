@@ -1,4 +1,4 @@
-# One direct cable. Whoever pulls it causes a takeover, so two are better.
+# One direct cable. Whoever pulls it gets the passive node fenced, so two are better.
 hadb:
   nodes:
     db1:

@@ -1,4 +1,4 @@
-# Two switched power strips, for the night on which a node loses its power together with its BMC. Each server hangs on both of them.
+# Two PDUs, for the night on which a node loses its power together with its BMC. Each server hangs on both of them.
 hadb:
   nodes:
     db1:

@@ -1,6 +1,6 @@
 """Sites that differ from the lab's own, each in one thing: what `make sites` builds and breaks, and the table that it writes.
 
-``python -m scenario.sites`` puts the results of the last `make sites` into README.md.
+``python -m scenario.sites`` puts the results of the last `make sites` into docs/performance.md.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from scenario.results import BUILD
 from scenario.scenario import Scenario
 
 TOPOLOGY = CHECKOUT / "test/lab/topology.toml"
-README = CHECKOUT / "README.md"
+PAGE = CHECKOUT / "docs/performance.md"
 RESULTS = BUILD.with_name("sites")
 KEPT = CHECKOUT / "test/results/sites.json"
 NODES = ("db1", "db2")
@@ -181,7 +181,7 @@ SITES = (
     Site("networks", "clients in a network of their own", _add_network, {
         "hadb:vips:nova": {"address": "10.40.0.50", "prefix_length": 24, "interface": "vec5"},
     }),
-    Site("cards", "servers that name their network cards differently", _mix_cards, {
+    Site("cards", "servers that name their NICs differently", _mix_cards, {
         f"hadb:nodes:{NODES[1]}:interfaces": {"vec0": "vec4", "vec1": "vec0", "vec2": "vec1"},
     }),
     Site("ipv6", "heartbeat and clients over IPv6", _add_ipv6, {
@@ -233,7 +233,7 @@ def write(played: Played, folder: Path = RESULTS) -> None:
 
 
 def table(known: Mapping[str, Mapping[str, Any]]) -> str:
-    """Return the README's table of those sites that were played."""
+    """Return the table of those sites that were played."""
     rows = [(site.words, known[site.name]) for site in SITES if site.name in known]
     faults = list(dict.fromkeys(fault for _, one in rows for fault in one["outages"]))
     lines = [
@@ -248,7 +248,7 @@ def table(known: Mapping[str, Mapping[str, Any]]) -> str:
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
-def main(results: Path = RESULTS / "results.json", page: Path = README, kept: Path = KEPT) -> None:
+def main(results: Path = RESULTS / "results.json", page: Path = PAGE, kept: Path = KEPT) -> None:
     """Put the last results, and older ones of sites that were not played since, into a page."""
     known = json.loads(kept.read_text(encoding="utf-8")) if kept.exists() else {}
     known |= json.loads(results.read_text(encoding="utf-8"))

@@ -381,21 +381,21 @@ PACEMAKER = record(
 )
 
 # What installs them, hadb/package/, knows these groups.
-_PACKAGES = (
-    "base",
-    "storage",
-    "reservations",
-    "cluster",
-    "fencing",
-    "fencing_redfish",
-    "fencing_curl",
-    "database_mariadb",
-    "database_mysql",
-    "bond",
-    "backup",
-    "xfs",
-    "quorum_device",
-)
+_PACKAGES = {
+    "base": "the preflight",
+    "storage": "LVM and multipath",
+    "reservations": "SCSI-3 reservations",
+    "cluster": "Pacemaker and Corosync",
+    "fencing": "fence_ipmilan",
+    "fencing_redfish": "fence_redfish",
+    "fencing_curl": "fence_hadb over Redfish",
+    "database_mariadb": "MariaDB",
+    "database_mysql": "MySQL",
+    "bond": "a heartbeat bond",
+    "backup": "backups of MariaDB",
+    "xfs": "XFS",
+    "quorum_device": "the quorum device",
+}
 
 SCHEMA: Schema = {
     "$schema": "https://json-schema.org/draft/2020-12/schema",
@@ -426,7 +426,10 @@ SCHEMA: Schema = {
             "pacemaker": PACEMAKER,
             "packages": record(
                 "Package names, where they differ from parameters/os_family.",
-                dict.fromkeys(_PACKAGES, listing("Packages.", name("Package.", "mariadb-server"))),
+                {
+                    group: listing(f"For {purpose}.", name("Package.", "mariadb-server"))
+                    for group, purpose in _PACKAGES.items()
+                },
             ),
         },
         ("nodes", "heartbeat", "storage", "database", "vips"),

@@ -43,6 +43,24 @@ def test_every_page_that_the_source_names_exists() -> None:
     assert gone == []
 
 
+def test_an_operator_finds_the_words_of_the_field_in_headings() -> None:
+    manual = [page for page in pages() if page.parent.name not in ("decisions", "reference")]
+    prose = "".join(re.sub(r"(?s)```.*?```", "", page.read_text(encoding="utf-8")) for page in manual)
+    headings = " ".join(re.findall(r"(?m)^#+ (.+)", prose)).lower()
+    terms = (
+        "failover",
+        "switchover",
+        "vip",
+        "stonith",
+        "split brain",
+        "quorum",
+        "binlog",
+        "point-in-time recovery",
+    )
+    terms += ("retention", "tls", "firewall", "rolling upgrade")
+    assert [term for term in terms if not re.search(rf"\b{term}\b", headings)] == []
+
+
 def test_every_decision_is_listed_by_its_title() -> None:
     index = (ROOT / "docs/decisions/README.md").read_text(encoding="utf-8")
     for page in (ROOT / "docs/decisions").glob("0*.md"):
