@@ -146,6 +146,7 @@ def _prepare(record: Record, start: int) -> list[Record]:
     """Take over what was played of this plan before ``start``, make room for a run from the first, and return the runs of other plans."""
     found = chaos_record.known([KEPT, BUILD / "results.json"])
     others, played = chaos_record.apart(found, record)
+    record.replayed.extend(chaos_record.violations(found, record, start))
     if start == 1:
         shutil.rmtree(BUILD, ignore_errors=True)
         return others

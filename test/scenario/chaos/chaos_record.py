@@ -53,12 +53,15 @@ class Record:
 
     plan
         The plan's fingerprint: steps of another plan are not added up with these.
+    replayed
+        Steps that failed and were played again, after a fix or not.
     """
 
     seed: int
     count: int
     plan: str
     outcomes: list[Outcome] = field(default_factory=list)
+    replayed: list[Outcome] = field(default_factory=list)
 
     @property
     def which(self) -> tuple[int, int, str]:
@@ -106,12 +109,17 @@ def summary(records: Sequence[Record]) -> list[str]:
     outcomes = [found for record in records for found in record.outcomes]
     passed, failed, unknown = (sum(record.number_of(verdict) for record in records) for verdict in (PASS, FAIL, UNKNOWN))
     cases, _, missing = coverage(case for found in outcomes if found.verdict == PASS for case in found.cases).partition("; ")
+    replayed = [found for record in records for found in record.replayed]
     faulty = [f"{one.number}: {finding}" for one in outcomes if one.verdict != PASS for finding in one.findings]
+    faulty += [f"{one.number}, at {one.commit}, played again: {finding}" for one in replayed for finding in one.findings]
+    versions = len({one.commit for one in (*outcomes, *replayed)})
+    failures = failed + len(replayed)
+    rate = _rate(failures, passed + failures) if versions < 2 else f"no bound over {versions} versions of the code"
     seeds = f"seed{'s' * (len(records) > 1)} {', '.join(str(record.seed) for record in records)}"
     return [
         *faulty, *([missing] if missing else []),
-        f"{len(outcomes)} of {sum(record.count for record in records)} steps, {seeds}, {cases}, {_rate(failed, passed + failed)}; "
-        f"{passed} passed, {failed} failed, {unknown} unknown",
+        f"{len(outcomes)} of {sum(record.count for record in records)} steps, {seeds}, {cases}, {rate}; "
+        f"{passed} passed, {failures} failed, {unknown} unknown",
     ]  # fmt: skip
 
 
@@ -133,7 +141,10 @@ def read(path: Path = BUILD / "results.json") -> list[Record]:
     """
     try:
         document = json.loads(path.read_text(encoding="utf-8"))
-        return [Record(**{**one, "outcomes": [Outcome(**found) for found in one["outcomes"]]}) for one in document]
+        return [
+            Record(**one | {key: [Outcome(**found) for found in one[key]] for key in one.keys() & {"outcomes", "replayed"}})
+            for one in document
+        ]
     except FileNotFoundError:
         return []
     except (TypeError, KeyError, json.JSONDecodeError) as error:
@@ -150,6 +161,13 @@ def apart(found: Sequence[Record], fresh: Record) -> tuple[list[Record], list[Ou
     """Return the runs of other plans, and what was played of this one."""
     same = [one for record in found if record.which == fresh.which for one in record.outcomes]
     return [record for record in found if record.which != fresh.which], same
+
+
+def violations(found: Sequence[Record], fresh: Record, start: int) -> list[Outcome]:
+    """Return the failures of this plan that a run from ``start`` on would forget."""
+    same = [record for record in found if record.which == fresh.which]
+    failed = [one for record in same for one in record.outcomes if one.verdict == FAIL and one.number >= start]
+    return [*(one for record in same for one in record.replayed), *failed]
 
 
 def _at_most(failures: int, steps: int, rate: float) -> float:

@@ -213,7 +213,7 @@ def test_accounts_and_masks_are_made_by_the_system_s_own_programs() -> None:
 
 def test_apparmor_s_files_are_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     module = load("_modules/dbnode.py")
-    monkeypatch.setattr(module.db_apparmor, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(module.places.db_apparmor, "DIRECTORY", str(tmp_path))
     monkeypatch.setattr(module, "_APPARMOR", tmp_path)
     assert module.apparmor_facts("mysql") == {"enabled": False, "profiles": {}, "local": ""}
     (tmp_path / "local").mkdir()

@@ -21,6 +21,7 @@ from scenario.chaos.chaos_record import (
     read,
     summary,
     upper_bound,
+    violations,
     write,
 )
 from scenario.faults.fault_cases import CASES
@@ -149,6 +150,16 @@ def test_failure_is_told_with_its_findings_and_the_exact_bound() -> None:
     *rest, last = summary([record(done(1), done(2, FAIL, findings=[LOST]))])
     assert f"2: {LOST}" in rest
     assert "failures in 97.5 % at most" in last and "Clopper and Pearson" in last and last.endswith("1 passed, 1 failed, 0 unknown")
+
+
+def test_a_violation_counts_though_its_step_passes_after_a_fix(tmp_path: Path) -> None:
+    stopped = record(done(1, commit="a"), done(2, FAIL, findings=[LOST], commit="a"))
+    resumed = replace(record(done(1, commit="a"), done(2, commit="b")), replayed=violations([stopped], record(), 2))
+    write([resumed], tmp_path)
+    *rest, last = summary(read(tmp_path / "results.json"))
+    assert f"2, at a, played again: {LOST}" in rest
+    assert last.endswith("no bound over 2 versions of the code; 2 passed, 1 failed, 0 unknown")
+    assert violations([resumed], record(), 1) == resumed.replayed
 
 
 def test_no_verdict_no_rate_and_full_coverage_misses_nothing() -> None:
