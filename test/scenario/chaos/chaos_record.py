@@ -147,7 +147,7 @@ def read(path: Path = BUILD / "results.json") -> list[Record]:
         ]
     except FileNotFoundError:
         return []
-    except (TypeError, KeyError, json.JSONDecodeError) as error:
+    except (TypeError, AttributeError, KeyError, json.JSONDecodeError) as error:
         raise ValueError(f"{path}: not results of chaos: {error}") from error
 
 

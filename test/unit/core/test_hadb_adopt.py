@@ -37,7 +37,7 @@ def test_without_a_pillar_the_pair_writes_its_own(nodes: FakeMaster) -> None:
 
 def test_without_leave_it_only_says_what_would_go(nodes: FakeMaster) -> None:
     told = runner(nodes).adopt("db1", "db2")
-    assert told["goes"] == ["group g_mysql"] and "nobody would take over" in told["costs"][0]
+    assert told["goes"] == ["group g_mysql"] and "no failover is possible" in told["costs"][0]
     assert {fate: told[fate] for fate in FATES} == FATES
 
 

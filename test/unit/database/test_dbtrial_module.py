@@ -128,7 +128,7 @@ def test_without_room_nothing_is_tried(
     judged: Callable[..., list[str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(db_trial, "NEEDED", {"mariadb": 1 << 40})
-    with pytest.raises(Refused, match="MiB of room"):
+    with pytest.raises(Refused, match="MiB of free space"):
         judged(Server().run_all)
 
 
