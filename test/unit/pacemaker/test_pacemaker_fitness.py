@@ -128,7 +128,7 @@ def test_a_lun_without_a_path_that_works_is_named(node: Node) -> None:
             "the server refuses {home}/my.cnf: innodb_buffer_pool_size is 65536 MiB, this node has 1000",
         ),
         (lambda node: (node.home / "net/tcp6").write_text(LISTENS), "another program listens on port 3306"),
-        (lambda node: node.settings(interfaces="eth0 eth5"), "there is no interface eth5 for the virtual addresses"),
+        (lambda node: node.settings(interfaces="eth0 eth5"), "there is no interface eth5 for the VIPs"),
         (
             lambda node: (node.home / "cards/eth0/carrier").write_text("0\n"),
             "the interface eth0 of the VIPs has no link",
