@@ -16,16 +16,15 @@ from typing import Any
 import salt.utils.path
 import salt.version
 
-from hadb_core import VERSION, files, notices, resources
+from hadb_core import VERSION, files, notices
 from hadb_core.database import db_tls
 from hadb_core.effects import attributes
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
-from hadb_core.findings import is_error
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
-from hadb_core.process import Result, asking_once, run
+from hadb_core.process import Result, run
 from hadb_core.storage import reservation
 
 __virtualname__ = "hadb"
@@ -36,10 +35,6 @@ Settings = Mapping[str, Any]
 _UNFIT = ("pacemaker", "halvm", "dbnode")
 _FITNESS = "/usr/lib/hadb/fitness"
 _FENCED = "/var/lib/hadb/fenced"
-# Half of the time goes into what several states, and the facts, ask for.
-_STEADY = (
-    "lvm", "crm_mon", "cibadmin", "udevadm", "wipefs", "blkid", "partx", "pgrep", "corosync-cmapctl",
-)  # fmt: skip
 
 
 def __virtual__() -> str:
@@ -325,64 +320,3 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "configuration": lambda settings: __salt__["pacemaker.objections"](settings),
     "settings": _settings,
 }
-
-
-def look(
-    topics: list[str],
-    questions: list[str],
-    sls: list[str],
-    queue: int = 1,
-    code: dict[str, str] | None = None,
-    pillar: dict[str, Any] | None = None,
-    saltenv: str | None = None,
-) -> dict[str, Any]:
-    """
-    Internal. Return facts, the answers of other functions, and what SLS files would change.
-
-    topics
-        As for ``hadb.facts``. ``cluster`` has to be among them.
-    questions
-        Functions without arguments.
-    sls
-        What is predicted, with ``test=True``.
-    queue
-        How many jobs may wait on this minion until the prediction begins.
-    code
-        As for ``hadb.version``.
-    pillar, saltenv
-        As for ``state.apply``.
-
-    ``{"hadb.version": {...}, "hadb.facts": {...}, "states": {...}, "corosync.pending": {...}}``. Where this minion lacks some of the
-    code there is only the version; where the database does not run there are only the facts: the steps that follow look at the rest
-    when it is their turn.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' hadb.look '[cluster]' '[corosync.pending]' '[hadb]'
-    """
-    version = __salt__["hadb.version"](code)
-    if version["outdated"] or version["stale"]:
-        return {"hadb.version": version}
-    how = {
-        "queue": queue,
-        **({"pillar": pillar} if pillar else {}),
-        **({"saltenv": saltenv} if saltenv else {}),
-    }
-    with asking_once(*_STEADY), documents.overlaid(__pillar__, pillar):
-        return {"hadb.version": version, **_look(topics, questions, sls, how)}
-
-
-def _look(topics: list[str], questions: list[str], sls: list[str], how: dict[str, Any]) -> dict[str, Any]:
-    facts = __salt__["hadb.facts"](topics)
-    cluster = facts["cluster"]
-    if is_error(cluster) or not cluster["resources"].get(resources.SERVER, {}).get("active"):
-        return {"hadb.facts": facts}
-    # While there is no database clients are tried for long.
-    facts.update(__salt__["hadb.facts"](["clients"]))
-    found = {"hadb.facts": facts, **{name: __salt__[name]() for name in questions}}
-    found["states"] = __salt__["state.sls"](",".join(sls), test=True, **how)
-    # Of the states that would fail; this job has not.
-    __context__.pop("retcode", None)
-    return found

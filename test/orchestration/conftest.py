@@ -86,10 +86,10 @@ class Site:
         return self.master.salt_run_cli(timeout=seconds).run(*words)
 
     def typed(self, *words: str) -> subprocess.CompletedProcess[str]:
-        """Run `salt-run` on a terminal."""
+        """Run `salt-run` on a terminal; its log is left out."""
         cli = self.master.salt_run_cli()
         line = shlex.join([sys.executable, cli.script_name, f"--config-dir={cli.config_dir}", *words])
-        argv = ["script", "--quiet", "--return", "--command", line, "/dev/null"]
+        argv = ["script", "--quiet", "--return", "--command", f"{line} 2>/dev/null", "/dev/null"]
         return subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=RUN_SECONDS)
 
     def orchestrate(self, *words: str, seconds: int = RUN_SECONDS) -> tuple[int, dict[str, dict[str, Any]]]:

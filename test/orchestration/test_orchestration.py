@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import re
 
 import facts
 from conftest import states
@@ -61,6 +62,10 @@ def test_a_run_does_every_step_in_order_and_a_second_one_nothing(site):
     assert again["hadb there is something to do"]["comment"] == "Nothing to do, and all checks pass"
     assert again["hadb nodes are prepared"]["__state_ran__"] is False
     assert again["hadb clients reach the database through every VIP"]["comment"] == "Check passed: clients"
+
+    shown = site.typed("hadb.status")
+    assert re.match(r"(OK|WARNING): the database runs on db1.*\n\nNODE +ROLE.*\ndb1 +active", shown.stdout), shown.stdout
+    assert shown.returncode == (0 if shown.stdout.startswith("OK") else 1)
 
 
 def test_a_step_that_fails_on_one_node_stops_the_run_and_the_next_run_goes_on(site):

@@ -37,7 +37,7 @@ def node(cluster: Any, version: Any = GOOD) -> tuple[Any, list[str]]:
         "corosync.pending": lambda: PENDING,
         "state.sls": predicted,
     }
-    module = load("_modules/hadb_facts.py", salt=salt)
+    module = load("_modules/hadb_look.py", salt=salt)
     return module, did
 
 

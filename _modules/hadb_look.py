@@ -1,0 +1,82 @@
+"""All that a run of ``hadb.orch`` asks of a node on which nothing is left to do, in one job. Salt knows it as ``hadb.look``."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from hadb_core import resources
+from hadb_core.findings import is_error
+from hadb_core.pillar import document as documents
+from hadb_core.process import asking_once
+
+__virtualname__ = "hadb"
+
+# Half of the time goes into what several states, and the facts, ask for.
+_STEADY = (
+    "lvm", "crm_mon", "cibadmin", "udevadm", "wipefs", "blkid", "partx", "pgrep", "corosync-cmapctl",
+)  # fmt: skip
+
+
+def __virtual__() -> str:
+    return __virtualname__
+
+
+def look(
+    topics: list[str],
+    questions: list[str],
+    sls: list[str],
+    queue: int = 1,
+    code: dict[str, str] | None = None,
+    pillar: dict[str, Any] | None = None,
+    saltenv: str | None = None,
+) -> dict[str, Any]:
+    """
+    Internal. Return facts, the answers of other functions, and what SLS files would change.
+
+    topics
+        As for ``hadb.facts``. ``cluster`` has to be among them.
+    questions
+        Functions without arguments.
+    sls
+        What is predicted, with ``test=True``.
+    queue
+        How many jobs may wait on this minion until the prediction begins.
+    code
+        As for ``hadb.version``.
+    pillar, saltenv
+        As for ``state.apply``.
+
+    ``{"hadb.version": {...}, "hadb.facts": {...}, "states": {...}, "corosync.pending": {...}}``. Where this minion lacks some of the
+    code there is only the version; where the database does not run there are only the facts: the steps that follow look at the rest
+    when it is their turn.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' hadb.look '[cluster]' '[corosync.pending]' '[hadb]'
+    """
+    version = __salt__["hadb.version"](code)
+    if version["outdated"] or version["stale"]:
+        return {"hadb.version": version}
+    how = {
+        "queue": queue,
+        **({"pillar": pillar} if pillar else {}),
+        **({"saltenv": saltenv} if saltenv else {}),
+    }
+    with asking_once(*_STEADY), documents.overlaid(__pillar__, pillar):
+        return {"hadb.version": version, **_look(topics, questions, sls, how)}
+
+
+def _look(topics: list[str], questions: list[str], sls: list[str], how: dict[str, Any]) -> dict[str, Any]:
+    facts = __salt__["hadb.facts"](topics)
+    cluster = facts["cluster"]
+    if is_error(cluster) or not cluster["resources"].get(resources.SERVER, {}).get("active"):
+        return {"hadb.facts": facts}
+    # While there is no database clients are tried for long.
+    facts.update(__salt__["hadb.facts"](["clients"]))
+    found = {"hadb.facts": facts, **{name: __salt__[name]() for name in questions}}
+    found["states"] = __salt__["state.sls"](",".join(sls), test=True, **how)
+    # Of the states that would fail; this job has not.
+    __context__.pop("retcode", None)
+    return found
