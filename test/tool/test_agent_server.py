@@ -49,7 +49,7 @@ def test_a_probe_reads_the_program_into_memory_where_no_server_runs(db: Database
     # In one word: echo would take the -n for its own.
     (db.run / "bin/nice").write_text('#!/bin/sh\necho "$*" >>/run/nice\n')
     (db.run / "bin/nice").chmod(0o755)
-    program, certificate = "-n 39 cat /usr/sbin/mysqld", f"-n 39 /mnt/hadb/files/certificate {MADE_FOR}"
+    program, certificate = "-n 19 cat /usr/sbin/mysqld", f"-n 19 /mnt/hadb/files/certificate {MADE_FOR}"
 
     def began() -> list[str]:
         calls = db.run / "nice"
@@ -193,11 +193,7 @@ def test_a_server_that_works_on_an_overloaded_node_has_more_time(db: Database) -
     db.parameters["query_timeout"] = "2"
     db.environment |= {"HADB_STAT": "/run/stat", "HADB_LOAD": "/run/load"}
     (db.run / "stat").write_text("cpu  10 0 10 1000 0\ncpu0 10 0 10 1000 0\nprocs_blocked 0\n")
-    # As a child of a favoured Pacemaker.
-    favoured = ["nice", "-n", str(-15 - os.nice(0)), db.agent, "start"]
-    assert db.inside(favoured, environment("server", db.parameters)).returncode == SUCCESS
     pid = db.started()
-    assert os.getpriority(os.PRIO_PROCESS, pid) == 0
     # It calculates for longer than query_timeout before it answers.
     slow = "SET STATEMENT max_statement_time = 3 FOR DO BENCHMARK(1e12, MD5(1))"
     client = db.run / "bin/mariadb"

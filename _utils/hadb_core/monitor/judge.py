@@ -17,6 +17,7 @@ NETWORK = 20  # s without the client network, within the last STEADY, before the
 OTHER_PATH = 10  # s more for LUNs with a living path: I/O takes up to 16 s to leave a dead one
 HEARD = TOLD + 4  # s of a loss after which the peer has told whether it shares it
 STEADY = 60  # s that a link must have been back before the database moves to it
+CROWDED = 100  # running queries for each processor, from which a login takes seconds
 OK, LOST, BACK, UNKNOWN = "ok", "lost", "back", "unknown"
 
 
@@ -86,7 +87,7 @@ class Link:
         return self._silent >= HEARD and sum(lost for _, lost in list(self._looks)) >= NETWORK and is_better
 
 
-def of_server(row: Mapping[str, Any], blocked: float, tables_of: str) -> Notice | None:
+def of_server(row: Mapping[str, Any], blocked: float, tables_of: str, processors: int = 1) -> Notice | None:
     """Return what is wrong with a server that answers.
 
     blocked
@@ -99,6 +100,9 @@ def of_server(row: Mapping[str, Any], blocked: float, tables_of: str) -> Notice 
         return Notice("commits-stalled", "commits stand still, as under a global read lock", look)
     if row["connections"] >= row["max_connections"]:
         return Notice("connections-full", f"all {row['max_connections']} connections are in use", look)
+    if row["running"] >= CROWDED * processors:
+        found = f"the server is overloaded: {CROWDED} or more queries run for each processor"
+        return Notice("overloaded", found, "`SHOW PROCESSLIST` on the active node shows whose they are")
     if str(row["read_only"]).upper() not in ("0", "OFF"):
         return Notice(
             "read-only", "the server is read-only", "`SET GLOBAL read_only = OFF` on the active node"

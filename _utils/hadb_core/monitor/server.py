@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import time
 from pathlib import Path
@@ -24,6 +25,7 @@ _STATE = f"""SELECT JSON_OBJECT('version', VERSION(), 'read_only', CONCAT('', @@
  'max_connections', @@max_connections, 'connections', COUNT(*), 'dumps', @@innodb_buffer_pool_dump_at_shutdown + 0,
  'blocked', SUM(STATE IN ('Waiting for backup lock', 'Waiting for global read lock', 'Waiting for commit lock')
    AND COALESCE(INFO, '') NOT RLIKE '^ *(BACKUP|FLUSH|ALTER|CREATE|DROP|RENAME|TRUNCATE|OPTIMIZE) '),
+ 'running', SUM(COMMAND IN ('Query', 'Execute')),
  'committing', SUM(INFO = 'COMMIT' AND TIME >= {TOLD})) FROM information_schema.PROCESSLIST;
 """
 
@@ -78,7 +80,7 @@ class Server:
                 "volume-full", f"{node.mount_point} is full", "free space, or see docs/howto/grow.md"
             )
         notes = (files.read(Path(node.database["datadir"], name)) for name in db_facts.UPGRADE_FILES)
-        return judge.of_server(row, node.now - self._free, next(filter(None, notes), ""))
+        return judge.of_server(row, node.now - self._free, next(filter(None, notes), ""), os.cpu_count() or 1)
 
     def _save_hot_pages(self) -> None:
         loading = db_client.status(directly, "Innodb_buffer_pool_load_status", self._socket)

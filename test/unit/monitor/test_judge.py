@@ -97,6 +97,8 @@ WELL = {
         ({}, 6, "11.8.2-MariaDB", None),
         ({}, 7, "", "commits-stalled"),
         ({"committing": 1}, 0, "", "commits-stalled"),
+        ({"running": 99}, 0, "", None),
+        ({"running": 100}, 0, "", "overloaded"),
         ({"connections": 10}, 0, "", "connections-full"),
         ({"read_only": "1"}, 0, "", "read-only"),
         ({}, 0, "10.11.18-MariaDB", "upgrade-due"),
