@@ -54,7 +54,9 @@ def overload(stage: Stage) -> None:
     """Hundreds of queries want each processor: clients wait, and neither server nor node is harmed."""
     server = stage.server(stage.active)
     stage.lab.ask(stage.active, f"systemd-run --quiet --collect {_CROWD}")
-    time.sleep(_OVERLOADED + 10)
+    time.sleep(_OVERLOADED / 2)
+    assert not stage.lab.ask(stage.passive, "hadb-status", check=False).stdout.startswith("OK")
+    time.sleep(_OVERLOADED / 2 + 10)
     stage.wait_served(time.monotonic())
     stage.watch(CALM)
     assert stage.server(stage.active) == server, "the server was restarted or moved"

@@ -88,6 +88,7 @@ WELL = {
     "max_connections": 10,
     "connections": 3,
     "committing": None,
+    "running": 1,
 }
 
 
