@@ -64,7 +64,7 @@ def test_a_run_does_every_step_in_order_and_a_second_one_nothing(site):
     assert again["hadb clients reach the database through every VIP"]["comment"] == "Check passed: clients"
 
     shown = site.typed("hadb.status")
-    assert re.match(r"(OK|WARNING): the database runs on db1.*\n\nNODE +ROLE.*\ndb1 +active", shown.stdout), (
+    assert re.match(r"(OK|WARNING): database on db1.*\n\nNODE +ROLE.*\ndb1 +active", shown.stdout), (
         shown.stdout
     )
     assert shown.returncode == (0 if shown.stdout.startswith("OK") else 1)

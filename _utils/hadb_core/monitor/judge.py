@@ -17,7 +17,7 @@ NETWORK = 20  # s without the client network, within the last STEADY, before the
 OTHER_PATH = 10  # s more for LUNs with a living path: I/O takes up to 16 s to leave a dead one
 HEARD = TOLD + 4  # s of a loss after which the peer has told whether it shares it
 STEADY = 60  # s that a link must have been back before the database moves to it
-CROWDED = 100  # running queries for each processor, from which a login takes seconds
+CROWDED = 50  # running queries for each processor, from which a login takes seconds
 OK, LOST, BACK, UNKNOWN = "ok", "lost", "back", "unknown"
 
 

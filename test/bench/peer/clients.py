@@ -16,6 +16,8 @@ import time
 from pathlib import Path
 from typing import Any, NamedTuple, TextIO
 
+CONNECT = "connect: "
+"""Begins the error of an attempt that got no connection; a proxy refuses by closing it."""
 _AFTER_AN_ERROR = 0.25
 _READS = 4
 # Nine of ten rows are taken from the first 30 % of the table, which the buffer pool can hold.
@@ -48,9 +50,10 @@ def work(client: int, engine: Any, table: str, rows: int, log: TextIO) -> None:
         return dice.randint(1, int(rows * _HOT_ROWS) if dice.random() < _HOT_SHARE else rows)
 
     for number in itertools.count():
-        began, committed, error = time.monotonic(), 0.0, ""
+        began, committed, error, stage = time.monotonic(), 0.0, "", CONNECT
         try:
             with engine.connect() as connection:
+                stage = ""
                 for _ in range(_READS):
                     connection.exec_driver_sql(f"SELECT c FROM sbtest1 WHERE id = {row()}").all()
                 connection.exec_driver_sql(f"UPDATE sbtest1 SET pad = '{began}' WHERE id = {row()}")
@@ -59,7 +62,7 @@ def work(client: int, engine: Any, table: str, rows: int, log: TextIO) -> None:
                 # Here: the pool's rollback, which follows, may wait through a whole outage.
                 committed = time.monotonic()
         except Exception as failure:
-            error = "" if committed else str(failure).partition("\n")[0] or type(failure).__name__
+            error = "" if committed else stage + (str(failure).partition("\n")[0] or type(failure).__name__)
         log.write(json.dumps(Attempt(client, number, began, committed or time.monotonic(), error)) + "\n")
         time.sleep(_AFTER_AN_ERROR if error else 0)
 

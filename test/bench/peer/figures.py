@@ -6,13 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import floor
 
-from bench.peer.clients import Attempt
+from bench.peer.clients import CONNECT, Attempt
 
 BEFORE = 10
 """Seconds before a fault that give the throughput to come back to."""
 _WINDOW, _BACK = 5, 0.9
-# CR_CONN_HOST_ERROR
-_NO_CONNECTION = "(2003,"
 
 
 def served(attempts: Iterable[Attempt], since: float) -> int:
@@ -55,7 +53,7 @@ def back(series: Sequence[int]) -> int | None:
 
 def failed_connects(attempts: Iterable[Attempt]) -> int:
     """Return how often a client got no connection."""
-    return sum(_NO_CONNECTION in one.error for one in attempts)
+    return sum(one.error.startswith(CONNECT) for one in attempts)
 
 
 def lost(attempts: Iterable[Attempt], present: Iterable[Sequence[int]]) -> int:

@@ -21,7 +21,7 @@ from bench.peer.ours import Ours
 
 _FIRST_SECONDS = 120.0
 # Seconds of load that fill the buffer pool.
-_WARM = 15
+_WARM = 10
 # Seconds after a power cut that the plot shows at least.
 _SHOWN = 30
 

@@ -26,8 +26,8 @@ UPDATE hadb_race SET a = 1; COMMIT; DROP TABLE hadb_race'"""
 
 _OVERLOADED = 45
 # All are logged in before the first calculates.
-_CROWD = f"""mariadb-slap --create-schema=nova --no-drop --concurrency=300 --delimiter=';' --query='DO SLEEP(5);
-SET STATEMENT max_statement_time = {_OVERLOADED} FOR DO BENCHMARK(1e12, MD5(1))'"""
+_CROWD = f"""mariadb-slap --create-schema=nova --no-drop --skip-ssl --concurrency=300 --delimiter=';' \
+--query='DO SLEEP(15); SET STATEMENT max_statement_time = {_OVERLOADED} FOR DO BENCHMARK(1e12, MD5(1))'"""
 
 _SORT = """mariadb nova --execute "CREATE OR REPLACE TABLE hadb_sort (text VARCHAR(400))
 SELECT REPEAT(MD5(seq), 12) AS text FROM seq_1_to_40000;
@@ -54,9 +54,8 @@ def overload(stage: Stage) -> None:
     """Hundreds of queries want each processor: clients wait, and neither server nor node is harmed."""
     server = stage.server(stage.active)
     stage.lab.ask(stage.active, f"systemd-run --quiet --collect {_CROWD}")
-    time.sleep(_OVERLOADED / 2)
-    assert not stage.lab.ask(stage.passive, "hadb-status", check=False).stdout.startswith("OK")
-    time.sleep(_OVERLOADED / 2 + 10)
+    stage.wait_told("the server is overloaded")
+    time.sleep(_OVERLOADED + 15)
     stage.wait_served(time.monotonic())
     stage.watch(CALM)
     assert stage.server(stage.active) == server, "the server was restarted or moved"

@@ -10,7 +10,7 @@ from bench.peer import figures, plot, rest, sysbench, verdict
 from bench.peer.clients import Attempt
 from bench.results import Results
 
-REFUSED = "(pymysql.err.OperationalError) (2003, \"Can't connect to MySQL server on '10.20.0.50'\")"
+REFUSED = "connect: (pymysql.err.OperationalError) (2003, \"Can't connect to MySQL server on '10.20.0.50'\")"
 LOST = "(pymysql.err.OperationalError) (2013, 'Lost connection to MySQL server during query')"
 # A fault at 100: client 0 is back after 4 s, client 1 after 9 s.
 LOG = [

@@ -11,7 +11,7 @@ from hadb_core.past import incidents
 from hadb_core.past.outages import Outage
 
 WELL = {
-    "cluster": "OK: the database runs on db1, db2 can take over",
+    "cluster": "OK: database on db1, db2 can take over",
     "nodes": {"db1": "Pacemaker runs", "db2": "Pacemaker runs"},
     "database": "db1",
     "vips": {"10.20.0.50": "db1", "10.20.0.51": "db1"},
@@ -25,7 +25,7 @@ WELL = {
 
 def test_a_healthy_pair_is_a_line_and_two_rows():
     assert tables.status(WELL) == snapshot("""\
-OK: the database runs on db1, db2 can take over
+OK: database on db1, db2 can take over
 
 NODE  ROLE     VIPS                    FENCE DEVICES  STATE
 db1   active   10.20.0.50, 10.20.0.51  fence-db2      Pacemaker runs
