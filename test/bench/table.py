@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from statistics import median
 
 from scenario.timeline.phases import PHASES
@@ -9,10 +10,12 @@ from scenario.timeline.phases import PHASES
 from bench import backup_verdict, calm_verdict, formula_verdict, told_verdict
 from bench.cases import BASELINE, CASES, OURS, PEER
 from bench.peer import verdict as peer
-from bench.peer.cases import POWER, SIDES
-from bench.results import Results, Run
+from bench.peer.cases import OF_ALL, POWER, SIDES
+from bench.results import PARTS, Results, Run
 from bench.stats import typical
 from bench.verdict import Check, Row, rows
+
+_OF_A_RUN = ("when", "commit")
 
 
 def text(results: Results) -> str:
@@ -40,8 +43,10 @@ def problems(results: Results) -> list[str]:
 
 def markdown(results: Results) -> str:
     """Return the same as tables of Markdown, with where the time went."""
-    out = [f"{key}: {value}  " for key, value in results.machine.items()]
-    out += [f"{part}: measured {then.get('when', '?')}, commit {then.get('commit', '?')}  " for part, then in results.kept.items()]
+    # MariaDB's version ends in an advertisement.
+    out = [f"{key}: {re.sub(r' [(]--[^)]*[)]', '', value)}  " for key, value in results.machine.items() if key not in _OF_A_RUN]
+    parts = {part: results.kept.get(part, results.machine) for part, names in PARTS.items() if part != PEER and getattr(results, names[0])}
+    out += [f"{part}: measured {then.get('when', '?')}, commit {then.get('commit', '?')}  " for part, then in parts.items()]
     out += [f"rounds: {results.rounds}", "", "| case | ours | baseline | figures | lost | |", "|---|---|---|---|---|---|"]
     for row in rows(results):
         figures = "<br>".join(f"{check.name} {check.value} ({check.target})" for check in row.checks)
@@ -53,9 +58,9 @@ def markdown(results: Results) -> str:
         out.append(f"| {title} | {config} | {cells} | {'-' if run.idle is None else f'{run.idle:.1f}'} |")
     out += ["", "| floor: the database by hand | median | all |", "|---|---|---|"]
     out += [f"| {name} | {median(values):.2f} s | {_all(values)} |" for name, values in results.floor.items() if values]
-    out += ["", "| runs of the formula; what the verbs say; backup; calm | measured | target | |", "|---|---|---|---|"]
+    out += ["", "| runs of the formula; what the commands report; backup; calm | measured | target | |", "|---|---|---|---|"]
     out += [
-        f"| {check.name} | {check.value} | {check.target} | {formula_verdict.word(check)} |"
+        f"| {check.name} | {check.value} | {check.target} | {'' if check.target == '-' else formula_verdict.word(check)} |"
         for check in _others(results)
     ]
     return "\n".join(out) + "\n"
@@ -68,6 +73,18 @@ def comparison(results: Results) -> str:
     out = [f"Measured {then.get('when', '?')} at commit {then.get('commit', '?')}; rounds: {rounds}. Medians, with the lowest and highest value.", ""]
     out += [f"| | {' | '.join(SIDES.values())} | ratio (target) | |", f"|---|{'---|' * len(SIDES)}---|---|"]
     out += [f"| {row.title} | {' | '.join(row.sides)} | {row.ratio} | {row.verdict} |" for row in peer.rows(results.peer)]
+    return "\n".join(out) + "\n"
+
+
+def headline(results: Results) -> str:
+    """Return the medians of the comparison that the README shows."""
+    shown = {f"outage: {fault.title}" for fault in OF_ALL} | {peer.THROUGHPUT}
+    out = [f"| | {' | '.join(SIDES.values())} |", f"|---|{'---|' * len(SIDES)}"]
+    out += [
+        f"| {row.title} | {' | '.join(cell.partition(' (')[0] for cell in row.sides)} |"
+        for row in peer.rows(results.peer)
+        if row.title in shown
+    ]
     return "\n".join(out) + "\n"
 
 

@@ -26,6 +26,7 @@ from bench.peer.cases import (
 from bench.stats import summary
 from bench.verdict import OPEN, PASS, SHORT
 
+THROUGHPUT = "sysbench, transactions a second"
 Found = Mapping[str, Sequence[Any]]
 """One figure a round, by ``FAULT/SIDE``, ``sysbench/SIDE``, ``busy/SIDE`` or the name of a command."""
 
@@ -51,7 +52,7 @@ def rows(found: Found) -> list[Row]:
         ),
         *(_back(found, fault) for fault in (POWER, COLD, TENFOLD)),
         Row(
-            "sysbench, transactions a second",
+            THROUGHPUT,
             [_spread(rates[side], 1) for side in SIDES],
             *_against(rates[OURS], rates[KOLLA], ">=", 1.2, 1.5),
         ),

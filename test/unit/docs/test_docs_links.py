@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from bench import results, table
 from documented import pages
 from test_walls import DOORS
 
@@ -78,17 +79,6 @@ def test_the_rooms_of_the_core_are_those_of_the_architecture_page() -> None:
 
 
 def test_headline_figures_are_measured_ones() -> None:
-    readme = (ROOT / "README.md").read_text(encoding="utf-8")
-    section = readme.partition("## How long clients wait")[2].partition("\n## ")[0]
-    measured = (ROOT / "docs/performance.md").read_text(encoding="utf-8")
-    rows = re.findall(r"(?m)^\| .+ \| ([\d.]+ s) \| ([\d.]+ s) \|$", section)
-    assert len(rows) >= 3
-    for ours, baseline in rows:
-        assert re.search(rf"\| {re.escape(ours)} \([^|]*\| {re.escape(baseline)} \(", measured), (
-            ours,
-            baseline,
-        )
-    (scenarios,) = re.findall(r"In (\d+) fault scenarios", section)
-    assert f"{scenarios} of {scenarios} scenarios held" in (ROOT / "docs/reliability.md").read_text(
-        encoding="utf-8"
-    )
+    measured = results.read(results.KEPT)
+    assert table.headline(measured) in (ROOT / "README.md").read_text(encoding="utf-8")
+    assert table.comparison(measured) in (ROOT / "docs/performance.md").read_text(encoding="utf-8")
