@@ -45,7 +45,8 @@ def markdown(results: Results) -> str:
     """Return the same as tables of Markdown, with where the time went."""
     # MariaDB's version ends in an advertisement.
     out = [f"{key}: {re.sub(r' [(]--[^)]*[)]', '', value)}  " for key, value in results.machine.items() if key not in _OF_A_RUN]
-    parts = {part: results.kept.get(part, results.machine) for part, names in PARTS.items() if part != PEER and getattr(results, names[0])}
+    parts = {part: results.machine for part, names in PARTS.items() if getattr(results, names[0])} | results.kept
+    parts.pop(PEER, None)
     out += [f"{part}: measured {then.get('when', '?')}, commit {then.get('commit', '?')}  " for part, then in parts.items()]
     out += [f"rounds: {results.rounds}", "", "| case | ours | baseline | figures | lost | |", "|---|---|---|---|---|---|"]
     for row in rows(results):
