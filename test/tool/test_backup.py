@@ -133,7 +133,7 @@ def test_a_hole_is_reported_and_refused_but_not_before_it_is_needed(site):
     assert "too early" in site.call("dbbackup.unsaved")[0]
     ((window,),) = site.call("dbbackup.catalog", PLACE)["windows"].values()
     assert window[0] < before <= window[1] and "too early" in window[2]
-    with pytest.raises(Failed, match="too early.*the last moment"):
+    with pytest.raises(Failed, match="too early.*the latest recovery point"):
         site.restore("now")
     site.restore(before)
     assert site.rows() == [1, 2]
