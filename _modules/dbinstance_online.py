@@ -24,7 +24,7 @@ def __virtual__() -> str:
 def settle(
     config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb", test: bool = False
 ) -> dict[str, Any]:
-    """Internal. Bring into force what the option file says and the running server can take while it runs.
+    """Internal. Apply those settings of the option file that need no restart of the server.
 
     config, socket, flavour
         As for ``pending``.

@@ -182,7 +182,7 @@ def device_faults(node: str) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = []
     for name, device in cib_devices.others(__salt__["hadb.document"](), node).items():
         path, agent = f"hadb:nodes:{node}:fencing:{name}", device["agent"]
-        told = run(__salt__["cmd.run_all"], [agent, "-o", "metadata"])
+        told = _run([agent, "-o", "metadata"])
         known = cib_agents.metadata(told.out)["parameters"]
         secrets = {
             key: documents.secret(__pillar__, f"{path}:secrets:{key}") for key in device.get("secrets", {})
@@ -191,9 +191,7 @@ def device_faults(node: str) -> list[dict[str, Any]]:
             found += wrong
             continue
         question = cib_devices.question(node, device, known, secrets)
-        asked = run(
-            __salt__["cmd.run_all"], [agent], stdin=question, answers=range(256), hide=secrets.values()
-        )
+        asked = _run([agent], stdin=question, answers=range(256), hide=secrets.values())
         said = without(f"{asked.out}\n{asked.err}", secrets.values())
         found += cib_devices.answer(path, node, asked.code, said)
     return found
