@@ -17,7 +17,7 @@ COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
 .DEFAULT_GOAL := help
 .PHONY: help setup demo test check lint unit unit-new unit-old harness orchestration orchestration-new orchestration-old tool scenario host
-.PHONY: beside expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
+.PHONY: in-turn beside timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -26,23 +26,25 @@ demo: host ## two blank nodes become a fenced database, watched live; leaves the
 	test/demo --distro $(DISTRO) --salt $(SALT)
 
 # Each step goes on whatever became of the others; test/summary.py says how each ended, and ends red if one did. Salt's own tests miss
-# answers beside a lab, so they come first, while its images are built. The lab waits more than it works; the other tests take what it
-# leaves and nothing else.
+# answers beside a lab, so they come first, while its images are built. The lab waits more than it works; tests without
+# deadlines take what it leaves and nothing else. Those with deadlines come after it.
 test: ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
 	$(MAKE) --output-sync=target --jobs=3 setup $(OLD)/.ready
 	@$(MAKE) step-lint
 	@$(MAKE) --output-sync=target --jobs=3 'OF_OLD=$(CORE) or $(ONCE)' 'OF_NEW=not ($(ONCE))' step-orchestration-new step-orchestration-old step-images
-	@$(MAKE) --jobs=2 step-scenario beside
-	@test/again $(PY) $(VENV)/bin/pytest tool
+	@$(MAKE) --jobs=2 in-turn beside
 	@$(PY) test/summary.py
 
 step-%:
 	@test/step $* $(MAKE) -o setup $*
 
+in-turn:
+	@$(MAKE) --jobs=1 step-scenario step-timed step-harness
+
 # Coverage takes as much of the processor as the tests themselves: `make unit` has it.
 beside:
-	@test/beside $(MAKE) COVERAGE= step-tool step-unit-new step-unit-old step-harness
+	@test/beside $(MAKE) COVERAGE= 'OF_TOOL=not timed' step-tool step-unit-new step-unit-old
 
 images: setup
 	$(LAB) images --distro $(DISTRO) --salt $(SALT)
@@ -93,7 +95,12 @@ orchestration-old: $(OLD)/.ready
 
 tool: setup ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
 	mkdir -p build
-	$(VENV)/bin/pytest -q -n 2 --dist loadfile test/tool --junit-xml=build/tool.xml
+	$(VENV)/bin/pytest -q -n 2 --dist loadfile test/tool $(if $(OF_TOOL),-m '$(OF_TOOL)') --junit-xml=build/tool.xml
+
+# They mostly wait, so four run at a time.
+timed: setup
+	mkdir -p build
+	$(VENV)/bin/pytest -q -n 4 --dist loadfile test/tool -m timed --junit-xml=build/timed.xml
 
 scenario: setup ## the whole way in the lab, from blank nodes through every fault
 	mkdir -p build

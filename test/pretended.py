@@ -12,6 +12,7 @@ import facts
 import yaml
 
 from documents import ROOT
+from hadb_core.pacemaker import cib_status
 
 FAKES = ROOT / "test/orchestration/fakes"
 # What hadb.orch applies to nodes.
@@ -65,7 +66,7 @@ def tell(pretend: Path, when: str, said: Mapping[str, Any]) -> None:
 
 def known(node: str, built: bool) -> dict[str, Any]:
     """Return every topic of a blank node, or of one in a cluster where all is well."""
-    down = {"running": False, "cluster": {}, "nodes": {}, "resources": {}, "holds": []}
+    down = cib_status.stopped("Pacemaker is not installed here")
     system, volume = facts.system(node), facts.volume(exists=built)
     if built and node == "db1":
         volume |= {"active": True, "mounted_at": ["/dbmnt"]}

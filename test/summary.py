@@ -5,10 +5,10 @@ from __future__ import annotations
 import sys
 import xml.etree.ElementTree as ElementTree
 from collections import Counter
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 
-SUITES = ("unit", "unit-3006", "harness", "orchestration", "orchestration-3006", "tool", "scenario")
+SUITES = ("unit", "unit-3006", "harness", "orchestration", "orchestration-3006", "tool", "timed", "scenario")
 # By which `make` target a suite is run, where that has another name.
 TARGETS = {
     "unit": "unit-new",
@@ -18,7 +18,6 @@ TARGETS = {
 }
 SLOWEST = 10
 MOST_NAMED = 40
-MOST_TRIED_AGAIN = 20
 _REASON_LETTERS = 160
 
 
@@ -41,7 +40,6 @@ class Report:
     seconds: float = 0.0
     reasons: Counter[str] = field(default_factory=Counter)
     tests: tuple[Test, ...] = ()
-    alone: int = 0
 
 
 @dataclass(frozen=True)
@@ -68,16 +66,6 @@ def read(path: Path) -> Report:
     return Report(passed, failed, count["skipped"], float(node.get("time", 0)), reasons, tests)
 
 
-def settled(first: Report, again: Report) -> Report:
-    """Return a suite's report in which those tests count as passed that failed beside the lab and passed alone."""
-    held = {test.name for test in again.tests if not test.failure}
-    tests = tuple(replace(test, failure="") if test.name in held else test for test in first.tests)
-    mended = sum(old.failure != new.failure for old, new in zip(first.tests, tests, strict=True))
-    return replace(
-        first, tests=tests, passed=first.passed + mended, failed=first.failed - mended, alone=mended
-    )
-
-
 def _test(case: ElementTree.Element) -> Test:
     place = case.get("classname", "").replace(".", "/")
     name = f"{place}.py::{case.get('name')}" if place else str(case.get("name"))
@@ -98,7 +86,7 @@ def steps(folder: Path) -> dict[str, Step]:
 def failures(reports: dict[str, Report], done: dict[str, Step]) -> list[str]:
     """Return a line for each test that failed, and for each step that failed without one."""
     told = [f"{test.name}: {test.failure}" for one in reports.values() for test in one.tests if test.failure]
-    red = {TARGETS.get(suite, suite) for suite, one in reports.items() if one.failed or one.alone}
+    red = {TARGETS.get(suite, suite) for suite, one in reports.items() if one.failed}
     for suite in SUITES:
         if suite not in reports:
             told.append(f"{suite}: no report; run `make {TARGETS.get(suite, suite)}`")
@@ -129,16 +117,11 @@ def main(folder: Path = Path("build")) -> int:
     :returns: 1 when anything failed, is missing or ran nothing.
     """
     reports = {suite: read(folder / f"{suite}.xml") for suite in SUITES if (folder / f"{suite}.xml").exists()}
-    for suite in reports:
-        if (again := folder / f"{suite}-again.xml").exists():
-            reports[suite] = settled(reports[suite], read(again))
     done = steps(folder / "steps")
     for suite, one in reports.items():
         print(
             f"{suite}: {one.passed} passed, {one.failed} failed, {one.skipped} skipped in {one.seconds:.0f} s"
         )
-        if one.alone:
-            print(f"  {one.alone} of them failed beside the lab and passed alone")
         for reason, times in one.reasons.most_common():
             print(f"  skipped {times} x: {reason}")
     print("What took longest:", *longest(reports, done), sep="\n")
@@ -152,15 +135,5 @@ def main(folder: Path = Path("build")) -> int:
     return 1 if told else 0
 
 
-def again(suite: str, folder: Path = Path("build")) -> list[str]:
-    """Return the tests of a suite that are worth another try alone: those that failed, if they are few."""
-    found = folder / f"{suite}.xml"
-    failed = [test.name for test in read(found).tests if test.failure] if found.exists() else []
-    return failed if len(failed) <= MOST_TRIED_AGAIN else []
-
-
 if __name__ == "__main__":
-    if len(sys.argv) > 1:
-        print(*again(sys.argv[1]), sep="\n")
-        sys.exit()
     sys.exit(main())

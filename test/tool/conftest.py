@@ -13,6 +13,17 @@ import pytest
 from database_agent import Database
 from database_chroot import Node, small
 
+# Corosync, the BMCs' sessions and the agents give up within seconds.
+_TIMED = (
+    "test_agent_", "test_cib_cluster", "test_corosync_membership", "test_drain", "test_fence_hadb", "test_ipmi_fencing",
+    "test_quorum_device", "test_redfish", "test_reservation_agents", "test_resource_agents", "test_tickle",
+)  # fmt: skip
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if item.path.name.startswith(_TIMED):
+        item.add_marker("timed")
+
 
 @pytest.fixture(scope="session")
 def templates(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Path]:

@@ -264,6 +264,7 @@ def test_a_broken_database_is_restored_with_its_functions_views_and_history(site
 
 
 @mariadb
+@pytest.mark.timed
 def test_a_share_that_hangs_under_the_backups_lock_lets_commits_go_on(site):
     # Tables of this engine are copied under the lock.
     site.query("USE shop", "CREATE TABLE old ENGINE=MyISAM SELECT seq, REPEAT('x', 1000) FROM seq_1_to_40000")
@@ -277,6 +278,7 @@ def test_a_share_that_hangs_under_the_backups_lock_lets_commits_go_on(site):
     assert list(site.share.iterdir()) == []
 
 
+@pytest.mark.timed
 def test_a_restore_that_fails_or_is_killed_leaves_the_old_data_serving(site):
     site.backup()
     site.insert(3)

@@ -25,7 +25,7 @@ exit $failures
 
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
-    for name in ("Makefile", "test/step", "test/beside", "test/again", "test/summary.py"):
+    for name in ("Makefile", "test/step", "test/beside", "test/summary.py"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     for name in ("setup-host", "setup-venv", "newer"):

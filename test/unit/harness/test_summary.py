@@ -110,30 +110,3 @@ def test_a_step_that_fails_without_a_failed_test_is_named(
     (tmp_path / "steps/unit-new").write_text("1 60\n")
     code, lines = told(tmp_path, capsys)
     assert (code, lines[-2]) == (1, "  `make unit-new` ended with exit code 1")
-
-
-def test_what_failed_beside_the_lab_and_passes_alone_has_passed(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Real reports: two tests fail where a file is missing; one of them also when it is there."""
-    write(tmp_path)
-    tests = tmp_path / "test_two.py"
-    tests.write_text(
-        "from pathlib import Path\n"
-        "def test_late(): assert Path('quiet').exists()\n"
-        "def test_wrong(): assert Path('never').exists()\n"
-    )
-
-    run(tmp_path, "tool.xml", "test_two.py")
-    again = summary.again("tool", tmp_path)
-    assert again == ["test_two.py::test_late", "test_two.py::test_wrong"]
-    (tmp_path / "quiet").touch()
-    run(tmp_path, "tool-again.xml", *again)
-    (tmp_path / "steps/tool").write_text("1 20\n")
-    code, lines = told(tmp_path, capsys)
-    assert (code, "  1 of them failed beside the lab and passed alone" in lines) == (1, True)
-    assert [line for line in lines if "test_late" in line and "assert" in line] == []
-    assert any("test_wrong: " in line for line in lines[lines.index("Failed:") :])
-    (tmp_path / "never").touch()
-    run(tmp_path, "tool-again.xml", *again)
-    assert told(tmp_path, capsys)[0] == 0, "both have passed"
