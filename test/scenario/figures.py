@@ -1,7 +1,8 @@
 """``python -m scenario.figures``: what ``make reliability`` runs.
 
 Puts the figures of the last `make faults`, `make controls` and `make chaos` into docs/reliability.md, and the results that
-they were made from into test/results. What was not run since the build directory was made keeps the figures that it has.
+they were made from into test/results. What was not run since the build directory was made keeps the figures that it has,
+so the scenarios can be played in parts.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from scenario.chaos import chaos_record
 from scenario.faults import fault_cases
 from scenario.lab import CHECKOUT
 from scenario.results import clock
+from scenario.verdict.verdicts import verdict
 
 PAGE = CHECKOUT / "docs/reliability.md"
 BUILD = CHECKOUT / "build"
@@ -28,8 +30,10 @@ KEPT = CHECKOUT / "test/results"
 
 def faults(path: Path) -> str:
     """Return the figures of `make faults` from its results. Raises FileNotFoundError when there are none."""
-    played = json.loads(path.read_text(encoding="utf-8"))
-    verdicts = json.loads(path.with_name("cases.json").read_text(encoding="utf-8"))
+    known = json.loads(path.read_text(encoding="utf-8"))
+    played = {one["name"]: one for one in known}.values()
+    verdicts = fault_cases.verdicts_of([(one["cases"], verdict(one["findings"])) for one in played], {})
+    met = [(one["name"], one["commit"], one["findings"][0].splitlines()[0]) for one in known if one["findings"]]
     rows = [(one["name"], ", ".join(one["cases"]) or "-", _seconds(one["outage"]), ", ".join(one["fenced"]) or "-", one["writes"],
              "held" if not one["findings"] else "FAILED") for one in played]  # fmt: skip
     held = sum(not one["findings"] for one in played)
@@ -39,6 +43,7 @@ def faults(path: Path) -> str:
         f"{fault_cases.report(verdicts, everything=False)[-1]}.",
         f"{held} of {len(played)} scenarios held, in {clock(took)}: {writes} acknowledged writes, {samples} samples.", "",
         *_table(("scenario", "cases", "outage", "fenced", "acknowledged writes", "verdict"), rows),
+        *(["", *_table(("violation, also of a scenario that held later", "code", "first finding"), met)] if met else []),
     ])  # fmt: skip
 
 
@@ -86,6 +91,8 @@ PARTS: Mapping[str, tuple[str, Callable[[Path], str]]] = {
     "controls": ("controls/results.json", controls),
     "chaos": ("chaos/results.json", chaos),
 }
+# Of what is played in parts: the key that names a row's scenario.
+_NAMED_BY = {"faults": "name", "why": "scenario"}
 
 
 def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]:
@@ -97,6 +104,8 @@ def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]
     for name, (place, part) in PARTS.items():
         path = build / place
         try:
+            if name in _NAMED_BY:
+                _add_kept(path, kept / f"{name}.json", _NAMED_BY[name])
             block = part(path)
         except FileNotFoundError:
             continue
@@ -105,6 +114,15 @@ def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]
         done.append(name)
     page.write_text(text, encoding="utf-8")
     return done
+
+
+def _add_kept(path: Path, kept: Path, key: str) -> None:
+    """Put the kept rows before a run's own: those of scenarios that it did not play, and all violations."""
+    new = json.loads(path.read_text(encoding="utf-8"))
+    old = json.loads(kept.read_text(encoding="utf-8")) if kept.exists() else []
+    names = {one[key] for one in new}
+    stay = [one for one in old if one not in new and (one[key] not in names or one.get("findings"))]
+    path.write_text(json.dumps([*stay, *new], indent=1) + "\n", encoding="utf-8")
 
 
 def _origin(path: Path, commits: Iterable[str]) -> str:

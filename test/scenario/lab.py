@@ -28,6 +28,7 @@ from scenario.verdict.status import Status, epoch, parse
 from scenario.wait import until
 
 CHECKOUT = Path(__file__).resolve().parents[2]
+_PRODUCT = ("hadb", "_*")
 FRONT_END = CHECKOUT / "test/lab/lab"
 PILLAR = CHECKOUT / "test/lab/pillar.sls"
 DEFAULTS = CHECKOUT / "hadb/parameters/defaults.yaml"
@@ -235,9 +236,12 @@ def keep() -> bool:
 
 
 def commit() -> str:
-    """Return which version of the formula this checkout is."""
+    """Return the last commit that changed what a site installs: documents and tests make no new version."""
+    git = ["git", "-C", str(CHECKOUT)]
     try:
-        return run_command(["git", "-C", str(CHECKOUT), "describe", "--always", "--dirty"], timeout=ASK_SECONDS).stdout.strip()
+        last = run_command([*git, "log", "-1", "--format=%h", "--", *_PRODUCT], timeout=ASK_SECONDS).stdout.strip()
+        edited = run_command([*git, "status", "--porcelain", "--", *_PRODUCT], timeout=ASK_SECONDS).stdout
+        return f"{last}-dirty" if edited else last
     except LabError:
         return "unknown"
 

@@ -7,14 +7,13 @@ from functools import partial
 
 import pytest
 
-from scenario import causes, results
+from scenario import causes
 from scenario.faults import scenarios
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
 from scenario.scenario import Scenario, play
 from scenario.session import Session
-from scenario.verdict.verdicts import UNKNOWN, verdict
 
 SCENARIOS = scenarios.ALL if scenarios.EVERYTHING else scenarios.FIRST
 
@@ -28,11 +27,6 @@ def test_invariants_hold(
     ask = partial(causes.ask, converged, scenario.name) if scenarios.EVERYTHING else None
     result = play(converged, scenario, ask=ask)
     record(result)
-    if verdict(result.findings) == UNKNOWN:
-        # The lab's own trouble says nothing about the cluster: once more, on a whole one. The first try stays on record.
-        results.set_aside(result.name)
-        result = play(session.converged(), scenario, ask=ask)
-        record(result)
     assert not result.findings, "\n" + "\n".join(result.findings)
     session.settled()
 

@@ -12,7 +12,7 @@ from scenario.chaos import chaos_record
 from scenario.chaos.chaos_record import Outcome, Record
 from scenario.controls import control
 from scenario.results import Result
-from scenario.verdict.verdicts import FAIL, PASS
+from scenario.verdict.verdicts import PASS
 
 PAGE = "".join(f"<!-- {name}: begin -->\nold {name}\n<!-- {name}: end -->\n" for name in figures.PARTS)
 
@@ -21,7 +21,6 @@ def measured(build: Path) -> None:
     played = [Result("server killed", 2.5, [], [], 20.0, 300, 500, ("D1",), "abc1234"),
               Result("active frozen", None, ["db1"], ["I6: late"], 70.0, 20, 900, ("A5",), "abc1234")]
     results.write(played, build / "scenario")
-    (build / "scenario/cases.json").write_text(json.dumps({"A5": FAIL, "D1": PASS}), encoding="utf-8")
 
 
 def test_page_is_filled_with_what_was_measured_and_keeps_the_rest(tmp_path: Path) -> None:
@@ -37,6 +36,21 @@ def test_page_is_filled_with_what_was_measured_and_keeps_the_rest(tmp_path: Path
     assert f"Code abc1234, {datetime.now(timezone.utc):%Y-%m-%d}." in text
     assert "| server killed | D1 | 2.5 s | - | 300 | held |" in text
     assert "| active frozen | A5 | - | db1 | 20 | FAILED |" in text
+
+
+def test_parts_add_up_and_a_violation_is_not_forgotten(tmp_path: Path) -> None:
+    page = tmp_path / "reliability.md"
+    page.write_text(PAGE, encoding="utf-8")
+    measured(tmp_path)
+    figures.fill(tmp_path, page, tmp_path)
+    results.write([Result("active frozen", 9.0, ["db1"], [], 70.0, 20, 900, ("A5",), "def5678")], tmp_path / "scenario")
+    figures.fill(tmp_path, page, tmp_path)
+    text = page.read_text(encoding="utf-8")
+    assert "2 of 2 scenarios held" in text and "Code abc1234, def5678, " in text
+    assert "| active frozen | A5 | 9.0 s | db1 | 20 | held |" in text
+    assert text.count("| active frozen | abc1234 | I6: late |") == 1
+    figures.fill(tmp_path, page, tmp_path)
+    assert page.read_text(encoding="utf-8") == text
 
 
 def test_the_causes_that_were_not_named_are_told(tmp_path: Path) -> None:
