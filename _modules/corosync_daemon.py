@@ -184,7 +184,7 @@ def _run(argv: list[str], answers: tuple[int, ...] = (0,)) -> Result:
 
 
 def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """Internal. Return what is wrong with the links between the nodes, for the proof "takeover".
+    """Internal. Return what is wrong with the links between the nodes, for the check ``takeover``.
 
     document
         The merged settings, as ``hadb.document`` returns them.

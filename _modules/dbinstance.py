@@ -279,7 +279,7 @@ def health(socket: str = SOCKET) -> dict[str, Any]:
 
 
 def durability(socket: str = SOCKET) -> dict[str, Any]:
-    """Return whether what is in force keeps acknowledged commits: ``{"safe", "faults", "settings"}``.
+    """Return whether the running settings keep acknowledged commits: ``{"safe", "faults", "settings"}``.
 
     socket
         The server's local socket.

@@ -251,7 +251,7 @@ def _states(units: list[str]) -> list[str]:
 
 
 def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """Internal. Return every reason why this node could not run the database server, for the proof "takeover".
+    """Internal. Return every reason why this node could not run the database server, for the check ``takeover``.
 
     document
         The merged settings, as ``hadb.document`` returns them.

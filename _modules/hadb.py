@@ -136,7 +136,7 @@ def _no_pillar():
 
 def document():
     """
-    Return the settings in force: defaults, OS family and pillar merged, secrets hidden.
+    Return the effective settings: defaults, OS family and pillar merged, secrets hidden.
 
     CLI Example:
 

@@ -78,7 +78,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
 
 def answering(addresses: list[str]) -> dict[str, str | None]:
     """
-    Internal. Return the hardware address that answers for each address in this node's networks, None where nobody does.
+    Internal. Return the MAC address that answers for each address in this node's networks, None where nobody does.
 
     addresses
         A list; the kernel is made to ask by ARP, or by neighbour discovery.

@@ -350,7 +350,7 @@ def unfit(document: Mapping[str, Any]) -> list[dict[str, Any]]:
         The merged settings, as ``hadb.document`` returns them.
 
     ``[{"found": ..., "remedy": ..., "warning": True}]``; with ``warning`` the node could run it all the same. Nothing: all
-    LUNs and paths are there, the volume group can be taken, and there is room.
+    LUNs and paths are there, the volume group can be activated, and there is free space.
 
     CLI Example:
 
@@ -362,7 +362,7 @@ def unfit(document: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what a takeover needs of this node's storage.
+    """Return what a failover needs of this node's storage.
 
     document
         As for ``unfit``.

@@ -337,7 +337,7 @@ def _take_back(
             _set_password(shortened, number, old["password"])
         if not _lets_in(old):
             raise NotProven(
-                done, "it lets in neither the new password nor the old one, or does not answer any more",
+                done, "it accepts neither the new password nor the old one, or does not answer any more",
                 f"set it at the machine itself (`ipmitool user set password {number}`) or in the BMC's web page, "
                 "at once: until then this node cannot be fenced",
             )  # fmt: skip
@@ -494,7 +494,7 @@ def _accepted(address: str, candidates: list[str]) -> str:
 
 
 def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """Internal. Return every reason why this node could not fence the other one, for the proof "takeover".
+    """Internal. Return every reason why this node could not fence the other one, for the check ``takeover``.
 
     document
         The merged settings, as ``hadb.document`` returns them.

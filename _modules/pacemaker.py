@@ -135,7 +135,7 @@ def where(resource="db-server"):
 
 def configuration():
     """
-    Return the configuration in force: its version, the facts of every object, and which are hadb's.
+    Return the live configuration: its version, the facts of every object, and which are hadb's.
 
     CLI Example:
 

@@ -1,6 +1,6 @@
 """What operators do to a Pacemaker cluster by hand, as ``pacemaker.standby``, ``pacemaker.move``, ...
 
-Every verb
+Every command
 checks the names that it is given, waits until the cluster has settled, and tells what is lacking.
 """
 

@@ -51,7 +51,7 @@ def takeover(node: str | None = None, resource: str = GROUP) -> dict[str, Any]:
     Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its
     server counts too (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere),
     ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``code``, ``found`` and ``remedy``, the command
-    that mends it. ``findings`` has the same of the active node, with a ``severity``: what is wrong with the service or its backups.
+    that fixes it. ``findings`` has the same of the active node, with a ``severity``: what is wrong with the service or its backups.
     Raises an error when that cannot be told: no cluster here, or no such resource.
 
     CLI Example:

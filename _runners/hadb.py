@@ -1,10 +1,10 @@
-"""The operator's verbs on the master: build with live progress, look, verify.
+"""The operator's commands on the master: build with live progress, look, verify.
 
 .. code-block:: bash
 
     salt-run hadb.deploy            # = salt-run state.orchestrate hadb.orch, with live progress
     salt-run hadb.status            # what runs where, and what is held or wrong
-    salt-run hadb.verify            # all proofs, read-only
+    salt-run hadb.verify            # all checks, read-only
 
 Each takes the name of a cluster as its first argument where the master looks after several.
 """
@@ -20,8 +20,8 @@ import hadb_clusters
 import hadb_salt
 import hadb_watch
 from hadb_core import arguments, resources
-from hadb_core.findings import absent, is_error, report, unfenceable
-from hadb_core.orch import preflight, progress, proofs, rehearsal, tables, takeover
+from hadb_core.findings import MINION, Finding, absent, is_error, report, unfenceable
+from hadb_core.orch import preflight, progress, proofs, rehearsal, remote, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing, standstill
 from hadb_core.pillar import account_faults
 from hadb_core.pillar import document as documents
@@ -44,11 +44,11 @@ def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, An
     Run ``hadb.orch`` and print each phase, node and result as it happens, with the time passed.
 
     test
-        Only predict.
+        Dry run.
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
 
-    The exit code is the orchestration's: 0 when every phase and proof succeeded. Interrupting it
+    The exit code is the orchestration's: 0 when every phase and check succeeded. Interrupting it
     (Ctrl-C) stops the watching; the step under way on the nodes runs to its end, and the next run
     goes on from there.
 
@@ -169,13 +169,13 @@ def status(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def verify(cluster: str | None = None) -> dict[str, Any]:
     """
-    Make every proof, changing nothing; the exit code is 1 and the findings are returned when one does not hold.
+    Run all checks, read-only. When one fails, the findings are returned and the exit code is 1.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
 
-    The proof ``takeover`` says whether the other node would run the database if the active one were lost now. A standby, and
-    what does not prevent a takeover, stand under ``warnings``, which leave the exit code alone.
+    The check ``takeover`` says whether the other node would run the database if the active one were lost now. A standby, and
+    what does not prevent a failover, stand under ``warnings``, which leave the exit code alone.
 
     CLI Example:
 
@@ -238,7 +238,7 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     remarks = list(account_faults.remarks(document["database"]))
     pillar: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     facts = master["hadb_master.facts"](_PREFLIGHT)
-    found = preflight.check(document, facts)
+    found = [*preflight.check(document, facts), *_silent_device(master, document)]
     if found:
         return _failed({**pillar, "preflight": report(found)})
     open_questions = preflight.open_questions(facts)
@@ -247,6 +247,15 @@ def check(cluster: str | None = None) -> dict[str, Any]:
 
 def _failed(result: dict[str, Any], code: int = 1) -> dict[str, Any]:
     return hadb_salt.failed(__context__, result, code)
+
+
+def _silent_device(master: Any, settings: Mapping[str, Any]) -> list[Finding]:
+    """Return why the minion that is to run the quorum device does not answer."""
+    minion = settings["corosync"].get("quorum_device", {}).get("minion")
+    if not minion:
+        return []
+    failed = master["hadb_master.ask"]("test.ping", nodes={remote.DEVICE: minion})["failed"]
+    return [Finding(name, MINION, "", why["error"], why["remedy"]) for name, why in failed.items()]
 
 
 def _bmc(master: Any, settings: Mapping[str, Any], node: str) -> str:

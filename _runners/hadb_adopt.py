@@ -25,7 +25,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool = False) -> Any:
     """
-    Take over a pair that somebody built by hand, while its database runs.
+    Adopt a cluster that was built by hand, while its database runs.
 
     first, second
         The nodes' minion ids.

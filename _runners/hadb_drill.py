@@ -23,7 +23,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
-    Switch each node off by its BMC, as a real failure would, and tell what clients noticed.
+    Fence each node by its BMC, as a real failure would, and report the downtime.
 
     yes
         Do it. Without it only what would happen is told.

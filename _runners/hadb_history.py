@@ -24,7 +24,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
     """
-    Return every time that the database was away or a node was switched off, with its cause; the last one stands last.
+    Return every outage and every fencing with its cause, oldest first.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.

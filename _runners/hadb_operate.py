@@ -1,4 +1,4 @@
-"""The operator's verbs that change something: a switchover, a node emptied for patches and taken back, settings brought into force."""
+"""The operator's commands that change something: switchover, standby and rolling upgrade, applying settings."""
 
 from typing import Any
 
@@ -22,7 +22,7 @@ def switchover(
     to: str | None = None, force: bool = False, test: bool = False, cluster: str | None = None
 ) -> dict[str, Any]:
     """
-    Move the database to the other node, and tell for how long clients were without it.
+    Move the database to the other node, and report the downtime.
 
     to
         The node that is to have it; default: the one that does not.
@@ -67,7 +67,7 @@ def maintain(
     major: bool = False,
 ) -> dict[str, Any]:
     """
-    Empty a node for patches and a reboot, and take it back afterwards.
+    Put a node in standby for patches and a reboot, and bring it online afterwards.
 
     node
         Which one; default: the one without the database, or with ``done`` the one that is in standby.
@@ -109,13 +109,13 @@ def maintain(
         return {"result": f"{node} would be in standby{f', and {other} have the database' if moves else ''}"}
     moved = _empty(pair, node)
     back = f"`salt-run hadb.maintain {node} done=True`"
-    return {"result": f"{node} is empty: patch it, reboot it, then {back}", **moved}
+    return {"result": f"{node} is in standby: patch it, reboot it, then {back}", **moved}
 
 
 @_told
 def pending(cluster: str | None = None, apply: bool = False, test: bool = False) -> dict[str, Any]:
     """
-    Return the server settings that wait to come into force, and bring them into force.
+    Return the server settings that are not applied yet, and apply them.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
@@ -231,7 +231,7 @@ def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
     proofs = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return proofs
-    return {"result": f"{node} is back, all checks pass, and {able} can take over"}
+    return {"result": f"{node} is online, all checks pass, and {able} can take over"}
 
 
 def _settings(pair: Pair, function: str) -> dict[str, Any]:

@@ -52,7 +52,7 @@ def rotate(
         if "new_password" in known.get("bmc", {})
     }
     accounts = {
-        name: "both passwords let in; when every client has the new one, take `old_password` out and run hadb.orch"
+        name: "both passwords work; when every client has the new one, take `old_password` out and run hadb.orch"
         for name, account in pair.settings["database"]["accounts"].items()
         if "old_password" in account
     }

@@ -184,7 +184,7 @@ def device_ready(
             - device: {address: 10.20.0.30, minion: witness}
     """
     minion = device.get("minion", "")
-    third = {minion: minion}
+    third = {remote.DEVICE: minion}
 
     def plan() -> Plan:
         found = _ask(
@@ -195,9 +195,8 @@ def device_ready(
         lacking = __salt__["hadb_master.prepare"](third)["findings"] if minion else []
         if lacking and not all(one["ca"] for one in found.values()):
             raise HadbError("\n".join(lacking))
-        return quorum.plan(
-            device, found, _ask(third, "qdevice.authority")[minion] if minion and not lacking else None
-        )
+        ca = _ask(third, "qdevice.authority")[remote.DEVICE] if minion and not lacking else None
+        return quorum.plan(device, found, ca)
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
@@ -206,10 +205,11 @@ def device_ready(
                 _ask(third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=True)
                 continue
             node = {step.args["node"]: nodes[step.args["node"]]}
-            if not (ca := _ask(third, "qdevice.authority")[minion]):
+            if not (ca := _ask(third, "qdevice.authority")[remote.DEVICE]):
                 raise Refused(f"corosync-qnetd on {minion} has no CA", "there: `corosync-qnetd-certutil -i`")
             (asked,) = _ask(node, "qdevice.request", [cluster_name, ca]).values()
-            _ask(node, "qdevice.accept", [_ask(third, "qdevice.sign", [cluster_name, asked])[minion]])
+            (signed,) = _ask(third, "qdevice.sign", [cluster_name, asked]).values()
+            _ask(node, "qdevice.accept", [signed])
         if silent := [step.path for step in plan().steps if step.do == "serve"]:
             raise Refused(
                 f"{silent[0]} runs, but the nodes cannot reach it at {device['address']}",

@@ -129,7 +129,7 @@ def work_found(name, nodes, sls, queue=1):
     queue
         How many jobs may wait on a minion until this one begins.
 
-    Both minions need hadb's modules as the master has them, every proof has to hold, and no state may have anything to change.
+    Both minions need hadb's modules as the master has them, every check has to pass, and no state may have anything to change.
 
     .. code-block:: yaml
 
@@ -214,14 +214,14 @@ def adoptable(name, nodes):
 
 def proven(name, proof, within=0):
     """
-    The proof of one step holds on both nodes.
+    The check of one step passes on both nodes.
 
     proof
         ``nodes``, ``volume``, ``membership``, ``cluster``, ``fencing``, ``reservations``, ``placement``, ``clients`` or ``takeover``.
     within
         Seconds to wait for it; what just has been started needs some.
 
-    In test mode a proof that does not hold yet is not a failure: it is what the run would bring about.
+    In test mode a check that does not pass yet is not a failure: it is what the run would bring about.
 
     .. code-block:: yaml
 

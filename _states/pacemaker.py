@@ -16,7 +16,7 @@ def configured(name, document):
     The CIB holds everything that hadb wants, in one transaction if anything is missing.
 
     document
-        The settings in force, as ``hadb.document`` returns them: no secret is needed. With
+        The effective settings, as ``hadb.document`` returns them: no secret is needed. With
         ``pacemaker: {allow_restart: true}`` a change may restart or move the database.
 
     What operators hold (standby, bans, maintenance, stopped resources) and whatever is not hadb's is

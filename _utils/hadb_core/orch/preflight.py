@@ -195,7 +195,7 @@ def _firewalls(document: Document, facts: Facts) -> Iterator[Finding]:
             yield Finding(
                 node,
                 "firewall",
-                f"{', '.join(ports)} to be let in",
+                f"{', '.join(ports)} to be open",
                 f"the firewall's chain {chain} blocks it",
                 f"{rules}, and the same in the file that loads the firewall at boot",
             )

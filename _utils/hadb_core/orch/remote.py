@@ -9,6 +9,8 @@ from typing import Any, NamedTuple
 
 from hadb_core.findings import no_answer
 
+# What the quorum device is called where it is asked like a node.
+DEVICE = "quorum device"
 SILENT = "it did not answer; is its salt-minion running?"
 # For how long a silent minion is waited for: so many times as long as the last one took that has answered, and so many seconds at least.
 _TIMES, _LEAST = 2, 4.0
@@ -79,13 +81,14 @@ def explained(node: str, minion: str, why: str, accepted: Collection[str]) -> di
         return {"error": why, "remedy": ""}
     if accepted and minion not in accepted:
         error = f"this master knows no minion '{minion}'"
+        key = "hadb:corosync:quorum_device:minion" if node == DEVICE else f"hadb:nodes:{node}:minion_id"
         near = sorted(one for one in accepted if _host(one) == _host(minion))
         if near:
             return {
                 "error": f"{error}; it has accepted '{near[0]}'",
-                "remedy": f"set hadb:nodes:{node}:minion_id to {near[0]}",
+                "remedy": f"set {key} to {near[0]}",
             }
-        remedy = f"`salt-key -a {minion}`; if its id is another one, set hadb:nodes:{node}:minion_id to that"
+        remedy = f"`salt-key -a {minion}`; if its id is another one, set {key} to that"
         return {"error": error, "remedy": remedy}
     silent = no_answer(node)
     return {"error": silent.found, "remedy": silent.remedy}

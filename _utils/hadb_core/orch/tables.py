@@ -16,7 +16,8 @@ def status(found: Mapping[str, Any]) -> str:
     def row(node: str) -> Row:
         role = "-" if active not in nodes else "active" if node == active else "passive"
         runs = (
-            ", ".join(name for name, at in found[kind].items() if at == node) for kind in ("vips", "fencing")
+            ", ".join(sorted(name for name, at in found[kind].items() if at == node))
+            for kind in ("vips", "fencing")
         )
         return (node, role, *(names or "-" for names in runs), nodes[node])
 
@@ -27,7 +28,7 @@ def status(found: Mapping[str, Any]) -> str:
         _listed("Waiting for", found["waits_for"]),
         _listed("Failed actions", found["failures"]),
         _listed("Held by an operator", found["holds"]),
-        _listed("Last fenced", _pairs(found["fencing_proven"])),
+        _listed("Last fenced while running", sorted(_pairs(found["fencing_proven"]))),
     )
 
 

@@ -57,7 +57,7 @@ def remarks(database: Mapping[str, Any]) -> Iterator[str]:
     for name, account in database["accounts"].items():
         path = f"hadb:database:accounts:{name}"
         if account.get("old_password"):
-            yield f"{path}:old_password: still lets in; remove this line when all clients have the new password"
+            yield f"{path}:old_password: still works; remove this line when all clients have the new password"
         if not account.get("grants") and name not in {preset["account"] for preset in presets}:
             yield f"{path}:grants: is missing, so the account may do nothing; write `grants: {{{written(name)}: ALL PRIVILEGES}}`"
         for other in set(account.get("grants", ())) - known:

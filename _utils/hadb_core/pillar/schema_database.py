@@ -31,7 +31,7 @@ ACCOUNT = record(
     "A database account.",
     {
         "password": secret("Its password.", 79),
-        "old_password": secret("The one before; both let in until this line is gone.", 79),
+        "old_password": secret("The one before; both work until this line is removed.", 79),
         "hosts": listing(
             "Where it may come from.",
             text(

@@ -126,8 +126,8 @@ RUNNER = (
     Runner("hadb.history", MASTER, {"days": 1}, lambda a, k: f" {k.passive} -> {k.active}, " in a["history"][-1]
            and a["history"][-1].count("hadb.switchover") == 1),
     Runner("hadb.why", MASTER, {}, lambda a, k: f" {k.passive} -> {k.active}, " in a["cause"] and len(a["journals"]) > 3),
-    Runner("hadb.maintain", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} is empty")),
-    Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is back, all checks pass")),
+    Runner("hadb.maintain", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} is in standby")),
+    Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is online, all checks pass")),
     Runner("hadb.drill", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} would be fenced, then {k.active}")),
     Runner("hadb.drill", MASTER, {"yes": True}, lambda a, k: k.passive in a["result"]
            and float(a["outage"][k.passive].split()[0]) < 5 < float(a["outage"][k.active].split()[0])),

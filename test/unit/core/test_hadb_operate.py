@@ -189,7 +189,7 @@ def test_a_node_is_back_when_it_could_take_over_and_everything_is_proven(
     monkeypatch.setattr(hadb_pair, "PAUSE", 0)
     operator.nodes.answers["pacemaker_takeover"] = [both(BANNED), both(READY)]
     assert operator.runner.maintain("db2", done=True) == {
-        "result": "db2 is back, all checks pass, and db2 can take over"
+        "result": "db2 is online, all checks pass, and db2 can take over"
     }
     operator.nodes.answers["pacemaker_takeover"] = both(READY)
     operator.proofs = {"cluster": "db2 is not online", "retcode": 1}

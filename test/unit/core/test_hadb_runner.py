@@ -494,6 +494,15 @@ def test_the_check_lets_good_nodes_pass(master):
     assert master.topics == [[["system", "luns", "bmc", "cipher_zero", "configuration", "settings"]]]
 
 
+def test_the_check_names_the_key_of_a_quorum_device_whose_minion_is_unknown(master):
+    master.facts = whole()
+    master.nodes.accepted = {"db1", "db2", "witness.example.org"}
+    master.pillar["hadb"]["corosync"] = {"quorum_device": {"address": "10.20.0.30", "minion": "witness"}}
+    checked = master.runner.check()
+    assert checked["retcode"] == 1
+    assert "set hadb:corosync:quorum_device:minion to witness.example.org" in checked["preflight"]
+
+
 def test_the_check_says_what_blank_nodes_cannot_tell(master):
     master.facts = whole()
     for known in master.facts.values():
