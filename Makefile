@@ -26,8 +26,8 @@ demo: host ## two blank nodes become a fenced database, watched live; leaves the
 	test/demo --distro $(DISTRO) --salt $(SALT)
 
 # Each step goes on whatever became of the others; test/summary.py says how each ended, and ends red if one did. Salt's own tests miss
-# answers beside a lab, so they come first, while its images are built. The lab waits more than it works; tests without
-# deadlines take what it leaves and nothing else. Those with deadlines come after it.
+# answers beside a lab, so they come first, while its images are built. Tests without deadlines take what the lab leaves
+# while it builds the cluster. The faults wait for them to end, and the other tests with deadlines come last.
 test: ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
 	$(MAKE) --output-sync=target --jobs=3 setup $(OLD)/.ready

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import fcntl
 from collections.abc import Callable
 from functools import partial
 
 import pytest
 
-from scenario import causes
+from scenario import causes, results
 from scenario.faults import scenarios
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
@@ -16,6 +17,14 @@ from scenario.scenario import Scenario, play
 from scenario.session import Session
 
 SCENARIOS = scenarios.ALL if scenarios.EVERYTHING else scenarios.FIRST
+
+
+@pytest.fixture(scope="module", autouse=True)
+def alone() -> None:
+    """Wait for what `make test` runs beside the lab: even at idle priority it lengthens outages."""
+    results.BUILD.mkdir(parents=True, exist_ok=True)
+    with (results.BUILD.parent / "beside.lock").open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.name.replace(" ", "-"))
