@@ -35,14 +35,14 @@ def faults(path: Path) -> str:
     verdicts = fault_cases.verdicts_of([(one["cases"], verdict(one["findings"])) for one in played], {})
     met = [(one["name"], one["commit"], one["findings"][0].splitlines()[0]) for one in known if one["findings"]]
     rows = [(one["name"], ", ".join(one["cases"]) or "-", _seconds(one["outage"]), ", ".join(one["fenced"]) or "-", one["writes"],
-             "held" if not one["findings"] else "FAILED") for one in played]  # fmt: skip
+             "held" if not one["findings"] else "FAILED", one["commit"]) for one in played]  # fmt: skip
     held = sum(not one["findings"] for one in played)
     writes, samples, took = (sum(one[key] for one in played) for key in ("writes", "samples", "took"))
     return "\n".join([
         _origin(path, (one["commit"] for one in played)),
         f"{fault_cases.report(verdicts, everything=False)[-1]}.",
         f"{held} of {len(played)} scenarios held, in {clock(took)}: {writes} acknowledged writes, {samples} samples.", "",
-        *_table(("scenario", "cases", "outage", "fenced", "acknowledged writes", "verdict"), rows),
+        *_table(("scenario", "cases", "outage", "fenced", "acknowledged writes", "verdict", "code"), rows),
         *(["", *_table(("violation, also of a scenario that held later", "code", "first finding"), met)] if met else []),
     ])  # fmt: skip
 

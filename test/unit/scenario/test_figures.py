@@ -47,7 +47,7 @@ def test_parts_add_up_and_a_violation_is_not_forgotten(tmp_path: Path) -> None:
     figures.fill(tmp_path, page, tmp_path)
     text = page.read_text(encoding="utf-8")
     assert "2 of 2 scenarios held" in text and "Code abc1234, def5678, " in text
-    assert "| active frozen | A5 | 9.0 s | db1 | 20 | held |" in text
+    assert "| active frozen | A5 | 9.0 s | db1 | 20 | held | def5678 |" in text
     assert text.count("| active frozen | abc1234 | I6: late |") == 1
     figures.fill(tmp_path, page, tmp_path)
     assert page.read_text(encoding="utf-8") == text
