@@ -38,6 +38,12 @@ def test_a_command_ends_with_all_that_it_started() -> None:
         time.sleep(0.05)
 
 
+def test_the_lock_is_held_for_as_long_as_the_command_runs(tmp_path: Path) -> None:
+    taken = ["flock", "--nonblock", "build/beside.lock", "true"]
+    assert subprocess.run([BESIDE, *taken], cwd=tmp_path, check=False).returncode == 1
+    assert subprocess.run(taken, cwd=tmp_path, check=False).returncode == 0
+
+
 def _runs(pid: int) -> bool:
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] not in "ZX"
