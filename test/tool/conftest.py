@@ -13,10 +13,11 @@ import pytest
 from database_agent import Database
 from database_chroot import Node, small
 
-# Corosync, the BMCs' sessions and the agents give up within seconds.
+# Corosync, BMCs and agents give up within seconds, and a server is to be caught in the middle of a start.
 _TIMED = (
-    "test_agent_", "test_cib_cluster", "test_corosync_membership", "test_drain", "test_fence_hadb", "test_ipmi_fencing",
-    "test_quorum_device", "test_redfish", "test_reservation_agents", "test_resource_agents", "test_tickle",
+    "test_agent_", "test_cib_cluster", "test_corosync_membership", "test_database_instance", "test_drain",
+    "test_fence_hadb", "test_ipmi_fencing", "test_quorum_device", "test_redfish", "test_reservation_agents",
+    "test_resource_agents", "test_tickle",
 )  # fmt: skip
 
 
