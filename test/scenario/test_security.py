@@ -54,7 +54,7 @@ _REFUSED = {
     ),
     "policies": (
         {"pacemaker": {"properties": {"stonith-enabled": False, "startup-fencing": False}}},
-        ("stonith-enabled: hadb sets this property itself", "hadb:pacemaker:properties:startup-fencing: must be true"),
+        ("stonith-enabled: hadb sets this one itself", "hadb:pacemaker:properties:startup-fencing: must be true"),
     ),
 }  # fmt: skip
 
