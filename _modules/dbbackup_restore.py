@@ -78,13 +78,15 @@ def restore(
     """
     run_all, tell, moment = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.moment(until)
     server = _server(datadir, mount_point, socket)
-    warnings = _consent(_tables(socket), replace, test)
+    tables = _tables(socket)
+    warnings: list[str] = []
     able = _recovery(directory, datadir, test)
     job = whole.Restore(run_all, able, server, tell)
     with contextlib.ExitStack() as staged:
 
         def accept(route: recovery.Route) -> None:
             staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
+            warnings[:] = _consent(tables, replace, test)
             job.refuse_full(route, config)
             if test:
                 manifest.verify(able.catalog.directory / route.backup.name)
@@ -165,7 +167,7 @@ def restore_database(
     here = _tables(socket)
     if here is None:
         raise Refused("the database does not run on this node", "`salt-run hadb.status` says where it does")
-    warnings = _consent({database: here[database]} if database in here else {}, replace, test)
+    warnings: list[str] = []
     server = __salt__["dbinstance.health"](socket)
     able = _recovery(directory, server["datadir"], test)
     place = able.catalog.directory
@@ -175,6 +177,7 @@ def restore_database(
         backup = route.backup
         staging.refuse_unfit(backup, server["version"])
         single.refuse_absent(backup.name, database, backup.about.get("databases", [database]))
+        warnings[:] = _consent({database: here[database]} if database in here else {}, replace, test)
         # The working copy goes where there is more room for it.
         copy = max(draft / "copy", Path(db_datadir.partial_of(server["datadir"])), key=files.room)
         share.refuse_full(copy.parent, backup.about["bytes"], "free space there for a working copy")
@@ -233,7 +236,7 @@ def _tables(socket: str) -> dict[str, list[str]] | None:
 
 
 def _consent(tables: dict[str, list[str]] | None, replace: bool, test: bool) -> list[str]:
-    """Refuse to replace live data without consent; a dry run only warns."""
+    """Refuse to replace live data without consent; a dry run only warns. Asked once there is a backup to restore."""
     if replace or tables == {}:
         return []
     listed = ", ".join(f"{name} with {len(some)} tables" for name, some in sorted((tables or {}).items()))

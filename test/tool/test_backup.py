@@ -186,6 +186,13 @@ def test_backup_and_binlogs_of_format_1_are_restored_to_a_moment(site):
         site.restore()
 
 
+def test_without_a_backup_nobody_is_told_to_replace_their_data(site):
+    with pytest.raises(Failed, match="has no backup of this cluster"):
+        site.restore(replace="false")
+    with pytest.raises(Failed, match="has no backup of this cluster"):
+        site.call("dbbackup.restore_database", PLACE, "shop")
+
+
 def test_another_clusters_backup_is_only_taken_by_name(site, sites):
     name, other = site.backup(), sites(cluster="north")
     hand_over(site, other)
