@@ -120,7 +120,9 @@ PACEMAKER = (
     Call("pacemaker.clear", PASSIVE, {"resource": "db"}, _settled,
          shows="! cibadmin --query --scope constraints | grep -q cli-ban"),
     Call("pacemaker.stop", ACTIVE, {}, _settled, shows="! pidof mariadbd mysqld"),
-    Call("pacemaker.start", ACTIVE, {}, _settled, shows="pidof mariadbd mysqld"),
+    # Pacemaker chooses the node; the standby brings the database back to the active one.
+    Call("pacemaker.start", ACTIVE, {}, _settled,
+         shows="crm_resource --resource db-server --locate | grep -q 'is running on'"),
     Call("pacemaker.standby", ACTIVE, lambda k: {"node": k.passive}, _settled,
          shows="crm_attribute --node $PASSIVE --name standby --query | grep -q value=on"),
     Call("pacemaker.online", ACTIVE, lambda k: {"node": k.passive}, _settled,

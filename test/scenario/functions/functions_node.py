@@ -125,7 +125,8 @@ RUNNER = (
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),
     Runner("hadb.history", MASTER, {"days": 1}, lambda a, k: f" {k.passive} -> {k.active}, " in a["history"][-1]
            and a["history"][-1].count("hadb.switchover") == 1),
-    Runner("hadb.why", MASTER, {}, lambda a, k: f" {k.passive} -> {k.active}, " in a["cause"] and len(a["journals"]) > 3),
+    Runner("hadb.why", MASTER, {}, lambda a, k: f" {k.passive} -> {k.active}, " in a["cause"]
+           and "hadb.switchover" in a["journals"][0] and f"db-server on {k.active}: " in a["journals"][-1]),
     Runner("hadb.maintain", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} is in standby")),
     Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is online, all checks pass")),
     Runner("hadb.drill", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} would be fenced, then {k.active}")),
