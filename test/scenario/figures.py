@@ -102,27 +102,30 @@ def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]
     """
     text, done = page.read_text(encoding="utf-8"), []
     for name, (place, part) in PARTS.items():
-        path = build / place
+        path, known = build / place, kept / f"{name}.json"
         try:
-            if name in _NAMED_BY:
-                _add_kept(path, kept / f"{name}.json", _NAMED_BY[name])
-            block = part(path)
+            # Results that give no figures must not take the place of the kept ones.
+            part(path)
         except FileNotFoundError:
             continue
-        text = filled(text, name, block)
-        shutil.copy(path, kept / f"{name}.json")
+        if name in _NAMED_BY:
+            _add(path, known, _NAMED_BY[name])
+        else:
+            shutil.copy2(path, known)
+        text = filled(text, name, part(known))
         done.append(name)
     page.write_text(text, encoding="utf-8")
     return done
 
 
-def _add_kept(path: Path, kept: Path, key: str) -> None:
-    """Put the kept rows before a run's own: those of scenarios that it did not play, and all violations."""
+def _add(path: Path, kept: Path, key: str) -> None:
+    """Add a run's rows to the kept ones, of which stay those of scenarios that it did not play, and all violations."""
     new = json.loads(path.read_text(encoding="utf-8"))
     old = json.loads(kept.read_text(encoding="utf-8")) if kept.exists() else []
     names = {one[key] for one in new}
     stay = [one for one in old if one not in new and (one[key] not in names or one.get("findings"))]
-    path.write_text(json.dumps([*stay, *new], indent=1) + "\n", encoding="utf-8")
+    kept.write_text(json.dumps([*stay, *new], indent=1) + "\n", encoding="utf-8")
+    shutil.copystat(path, kept)
 
 
 def _origin(path: Path, commits: Iterable[str]) -> str:

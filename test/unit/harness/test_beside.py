@@ -14,6 +14,12 @@ BESIDE = Path(__file__).resolve().parents[2] / "beside"
 _GROUP = Path("/proc/self/autogroup")
 
 
+@pytest.fixture(autouse=True)
+def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave the checkout's lock to `make test`."""
+    monkeypatch.chdir(tmp_path)
+
+
 def test_a_command_is_given_what_nobody_else_wants_and_says_how_it_ended() -> None:
     said = "import os, sys; print(os.sched_getscheduler(0)); sys.exit(3)"
     done = subprocess.run([BESIDE, sys.executable, "-c", said], capture_output=True, text=True, check=False)
@@ -38,10 +44,10 @@ def test_a_command_ends_with_all_that_it_started() -> None:
         time.sleep(0.05)
 
 
-def test_the_lock_is_held_for_as_long_as_the_command_runs(tmp_path: Path) -> None:
+def test_the_lock_is_held_for_as_long_as_the_command_runs() -> None:
     taken = ["flock", "--nonblock", "build/beside.lock", "true"]
-    assert subprocess.run([BESIDE, *taken], cwd=tmp_path, check=False).returncode == 1
-    assert subprocess.run(taken, cwd=tmp_path, check=False).returncode == 0
+    assert subprocess.run([BESIDE, *taken], check=False).returncode == 1
+    assert subprocess.run(taken, check=False).returncode == 0
 
 
 def _runs(pid: int) -> bool:

@@ -44,7 +44,9 @@ def test_parts_add_up_and_a_violation_is_not_forgotten(tmp_path: Path) -> None:
     measured(tmp_path)
     figures.fill(tmp_path, page, tmp_path)
     results.write([Result("active frozen", 9.0, ["db1"], [], 70.0, 20, 900, ("A5",), "def5678")], tmp_path / "scenario")
+    run = (tmp_path / "scenario/results.json").read_bytes()
     figures.fill(tmp_path, page, tmp_path)
+    assert (tmp_path / "scenario/results.json").read_bytes() == run
     text = page.read_text(encoding="utf-8")
     assert "2 of 2 scenarios held" in text and "Code abc1234, def5678, " in text
     assert "| active frozen | A5 | 9.0 s | db1 | 20 | held | def5678 |" in text
