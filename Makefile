@@ -8,9 +8,10 @@ LAB   := test/lab/lab
 DISTRO ?= debian13
 SALT ?= 3008.3
 HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
-# Of the tests with a Salt master `make test` runs the first with both Salts, the next with the older one, all others with the newer; `make faults` all with both.
-CORE = every_step
-ONCE = corosync_key or step_that_fails or minion_that_is_down or two_runs
+# `make test` runs each test with a Salt master once: the first with the older Salt, the next not at all, all others with the newer.
+# `make faults` runs all with both.
+OLDER = every_step or corosync_key or minion_that_is_down or two_runs
+LATER = gitfs or another_environment
 # What `make faults` plays in one lab, in this order.
 PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters
 COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
@@ -32,7 +33,7 @@ test: ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
 	$(MAKE) --output-sync=target --jobs=3 setup $(OLD)/.ready
 	@$(MAKE) step-lint
-	@$(MAKE) --output-sync=target --jobs=3 'OF_OLD=$(CORE) or $(ONCE)' 'OF_NEW=not ($(ONCE))' step-orchestration-new step-orchestration-old step-images
+	@$(MAKE) --output-sync=target --jobs=3 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-orchestration-old step-images
 	@$(MAKE) --jobs=2 in-turn beside
 	@$(PY) test/summary.py
 

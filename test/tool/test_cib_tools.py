@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from chroots import AGENTS, chroot
+from chroots import CIB_READERS, chroot
 from cib_bench import Bench
 from cib_chroot import run_all
 from cib_document import AGENT_SETS, with_addresses_in_the_group, with_mandatory_orders, without_vip
@@ -24,7 +24,7 @@ from support import load
 OTHER = {"db1": "db2", "db2": "db1"}
 
 
-@pytest.fixture(scope="module", params=AGENTS, ids="-".join)
+@pytest.fixture(scope="module", params=CIB_READERS, ids="-".join)
 def prepared(request: pytest.FixtureRequest) -> Iterator[tuple[Bench, bytes, bytes]]:
     """A bench of each release and set of agents, with the CIBs of a cluster before and after hadb, made once."""
     # Below /tmp, which the chroots share; pytest's own directory may be elsewhere.

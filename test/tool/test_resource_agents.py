@@ -27,9 +27,10 @@ from agent_chroot import (
     loop_device,
     wait_until,
 )
+from chroots import CLUSTERS
 
 ALL = ("lvm", "filesystem", "address", "server")
-SUITES = ("bookworm", "trixie")
+SUITES = [suite for suite in CLUSTERS if suite != "sid"]
 HOST = os.uname().nodename
 
 
