@@ -13,7 +13,8 @@ from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
 from scenario.scenario import FAILOVER, Scenario, play
 from scenario.session import Session
-from scenario.stage import TAKEOVER_SECONDS, Stage, wait_paths, wait_whole
+from scenario.stage import TAKEOVER_SECONDS, Stage, bad_paths, wait_paths, wait_whole
+from scenario.wait import until
 
 _LUNS = "hadb:storage:luns"
 # The lab's name of the database's LUN, and by how many bytes the array enlarges it.
@@ -47,6 +48,10 @@ def _enlarge(lab: Lab) -> None:
     home = wait_whole(lab).home("db-server") or ""
     lab.ask(home, "crm --wait resource stop db", timeout=TAKEOVER_SECONDS)
     lab.verb("power", lab.array, "off")
+    # Paths of which a node has not noticed the loss would count as back.
+    until(
+        lambda: all(bad_paths(lab, node) for node in lab.nodes), TAKEOVER_SECONDS, "no path is lost", poll=1.0
+    )
     disk = lab.run.lun(_LUN)
     os.truncate(disk, disk.stat().st_size + _MORE)
     lab.verb("power", lab.array, "on")
