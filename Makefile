@@ -18,7 +18,7 @@ COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
 .DEFAULT_GOAL := help
 .PHONY: help setup demo test check lint unit unit-new unit-old harness orchestration orchestration-new orchestration-old tool scenario host
-.PHONY: in-turn beside timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
+.PHONY: beside-tool beside-unit timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -27,25 +27,27 @@ demo: host ## two blank nodes become a fenced database, watched live; leaves the
 	test/demo --distro $(DISTRO) --salt $(SALT)
 
 # Each step goes on whatever became of the others; test/summary.py says how each ended, and ends red if one did. Salt's own tests miss
-# answers beside a lab, so they come first, while its images are built. Tests without deadlines take what the lab leaves
-# while it builds the cluster. The faults wait for them to end, and the other tests with deadlines come last.
+# answers beside a lab, so they come first, while its images are built. Tests without deadlines take the processor time that
+# others leave: those of tools while the lab builds the cluster (the faults wait for them to end), unit tests while the timed ones wait.
 test: ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
 	$(MAKE) --output-sync=target --jobs=3 setup $(OLD)/.ready
 	@$(MAKE) step-lint
 	@$(MAKE) --output-sync=target --jobs=3 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-orchestration-old step-images
-	@$(MAKE) --jobs=2 in-turn beside
+	@$(MAKE) --jobs=2 'OF_TOOL=not timed' step-scenario beside-tool
+	@$(MAKE) --jobs=2 step-timed beside-unit
+	@$(MAKE) step-harness
 	@$(PY) test/summary.py
 
 step-%:
 	@test/step $* $(MAKE) -o setup $*
 
-in-turn:
-	@$(MAKE) --jobs=1 step-scenario step-timed step-harness
+beside-tool:
+	@test/beside $(MAKE) step-tool
 
 # Coverage takes as much of the processor as the tests themselves: `make unit` has it.
-beside:
-	@test/beside $(MAKE) COVERAGE= 'OF_TOOL=not timed' step-tool step-unit-new step-unit-old
+beside-unit:
+	@test/beside $(MAKE) --jobs=1 COVERAGE= step-unit-new step-unit-old
 
 images: setup
 	$(LAB) images --distro $(DISTRO) --salt $(SALT)
@@ -96,7 +98,7 @@ orchestration-old: $(OLD)/.ready
 
 tool: setup ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
 	mkdir -p build
-	$(VENV)/bin/pytest -q -n 2 --dist loadfile test/tool $(if $(OF_TOOL),-m '$(OF_TOOL)') --junit-xml=build/tool.xml
+	$(VENV)/bin/pytest -q -n 4 --dist loadgroup test/tool $(if $(OF_TOOL),-m '$(OF_TOOL)') --junit-xml=build/tool.xml
 
 # They mostly wait, so four run at a time.
 timed: setup
