@@ -26,7 +26,7 @@ from scenario.chaos.chaos_rules import (
 )
 from scenario.chaos.chaos_work import WORK
 from scenario.faults import scenarios
-from scenario.faults.faults import CALM, LOST_ARRAY, LOST_PATH, PIDS
+from scenario.faults.faults import CALM, LOST_ARRAY, LOST_PATH, PIDS, WAKE
 from scenario.faults.faults_network import LOSS
 from scenario.faults.faults_node import NO_MEMORY, busy
 from scenario.scenario import FAILOVER, NO_OUTAGE
@@ -83,6 +83,7 @@ def _jump_clock(stage: Stage, node: str) -> Iterator[None]:
         yield
     finally:
         stage.lab.ask(node, f"date --set @{time.time():.3f}")
+        stage.lab.ask(node, WAKE)
 
 
 def _of_either(part: str) -> tuple[Fault, ...]:

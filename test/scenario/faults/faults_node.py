@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, full, power_off_active, strike
+from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, WAKE, full, power_off_active, strike
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage, wait_whole
 from scenario.wait import until
@@ -95,9 +95,11 @@ def take_over_without_writing(stage: Stage) -> None:
 
 def jump_clock(stage: Stage) -> None:
     """The clock of the active node jumps by an hour, and back."""
-    for way in ("+1 hour", "-1 hour"):
-        stage.lab.ask(stage.active, f"date --set '{way}'")
-        stage.watch(CALM)
+    stage.lab.ask(stage.active, "date --set '+1 hour'")
+    stage.watch(CALM)
+    stage.lab.ask(stage.active, "date --set '-1 hour'")
+    stage.lab.ask(stage.active, WAKE)
+    stage.watch(CALM)
 
 
 def hang_after_a_jump(stage: Stage) -> None:
