@@ -24,7 +24,7 @@ _TIMED = (
 def pytest_itemcollected(item: pytest.Item) -> None:
     if item.path.name.startswith(_TIMED):
         item.add_marker("timed")
-    # A file stays with one worker, for what its tests share. Those of backups share nothing, and are half of all the time.
+    # A file stays with one worker, for what its tests share. Those of backups share nothing, and take longest.
     if item.path.name != "test_backup.py":
         item.add_marker(pytest.mark.xdist_group(item.path.stem))
 
