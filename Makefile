@@ -8,7 +8,7 @@ LAB   := test/lab/lab
 DISTRO ?= debian13
 SALT ?= 3008.3
 HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
-# `make test` runs each test with a Salt master once: the first with the older Salt, the next not at all, all others with the newer.
+# Of the tests with a Salt master `make test` runs OLDER with the older Salt, leaves LATER out, and runs the rest with the newer Salt.
 # `make faults` runs all with both.
 OLDER = every_step or corosync_key or minion_that_is_down or two_runs
 LATER = gitfs or another_environment
