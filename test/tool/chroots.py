@@ -25,10 +25,12 @@ FENCE_AGENTS: Mapping[str, str] = {
 SERVERS: Mapping[str, str] = {"bookworm": "mariadb", "trixie": "mariadb", "sid": "mysql"}
 BACKUP: Mapping[str, tuple[str, ...]] = {"mariadb": ("mariadb-backup",)}
 SUITES = tuple(SERVERS)
-# Where the cluster's own programs are tried: `make test` has the time for one release, `make faults` for all.
-CLUSTERS = SUITES if os.environ.get("HADB_FAULTS") == "all" else ("trixie",)
+# Whether this is `make faults`.
+EVERYWHERE = os.environ.get("HADB_FAULTS") == "all"
+# Where the cluster's own programs and the slow cases of servers are tried: `make test` has the time for one release.
+AFFORDED = SUITES if EVERYWHERE else ("trixie",)
 # With which resource agents: the stock ones are the same for hadb on every release.
-AGENTS = (*((suite, "hadb") for suite in CLUSTERS), ("trixie", "stock"))
+AGENTS = (*((suite, "hadb") for suite in AFFORDED), ("trixie", "stock"))
 # Who reads the CIB as a file: always Pacemaker 2 as well as 3.
 CIB_READERS = sorted({*AGENTS, ("bookworm", "hadb")})
 BUILD_SECONDS = 1200

@@ -10,14 +10,15 @@ import subprocess
 
 import pytest
 from backup_site import FORMAT_1, PATIENCE, PLACE, Site, tick
-from chroots import SERVERS
+from chroots import AFFORDED, SERVERS
 from database_chroot import Failed
 from scenario.wait import until
 
-EVERYWHERE = os.environ.get("HADB_FAULTS") == "all"
 every_server = pytest.mark.parametrize("site", sorted(SERVERS), indirect=True)
-any_server = pytest.mark.parametrize("site", sorted(SERVERS) if EVERYWHERE else ["trixie"], indirect=True)
-mariadb = pytest.mark.parametrize("site", ["bookworm", "trixie"] if EVERYWHERE else ["trixie"], indirect=True)
+any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
+mariadb = pytest.mark.parametrize(
+    "site", [one for one in AFFORDED if SERVERS[one] == "mariadb"], indirect=True
+)
 
 
 @pytest.fixture

@@ -31,7 +31,7 @@ def wanted(**settings: object) -> str:
     return corosync_conf.render(corosync_wanted.wanted("nova-db", NODES, {**SETTINGS, **settings}))
 
 
-@pytest.fixture(params=chroots.CLUSTERS)
+@pytest.fixture(params=chroots.AFFORDED)
 def nodes(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Pair]:
     with pair(chroots.chroot(request.param), tmp_path) as both:
         for node in NODES:

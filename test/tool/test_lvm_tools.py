@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from chroots import CLUSTERS, chroot
+from chroots import AFFORDED, chroot
 from cib_chroot import run_all
 
 from hadb_core.storage import lvm_config, multipath_config
@@ -89,7 +89,7 @@ class Disk:
         self._losetup("--detach", self.device)
 
 
-@pytest.fixture(params=CLUSTERS)
+@pytest.fixture(params=AFFORDED)
 def disk(request: pytest.FixtureRequest) -> Iterator[Disk]:
     with tempfile.TemporaryDirectory(prefix="hadb-lvm-") as directory:
         made = Disk(request.param, Path(directory))

@@ -107,7 +107,7 @@ class Site:
         return (self.nodes.scratch / node / "log").read_text().count("non-primary component")
 
 
-@pytest.fixture(params=chroots.CLUSTERS)
+@pytest.fixture(params=chroots.AFFORDED)
 def site(request, tmp_path: Path):
     with pair(chroots.chroot(request.param), tmp_path) as nodes:
         made = Site(nodes)

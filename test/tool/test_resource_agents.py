@@ -27,10 +27,10 @@ from agent_chroot import (
     loop_device,
     wait_until,
 )
-from chroots import CLUSTERS
+from chroots import AFFORDED
 
 ALL = ("lvm", "filesystem", "address", "server")
-SUITES = [suite for suite in CLUSTERS if suite != "sid"]
+SUITES = [suite for suite in AFFORDED if suite != "sid"]
 HOST = os.uname().nodename
 
 
