@@ -275,6 +275,8 @@ def apply(document, allow_restart=False):
     document, allow_restart
         As in ``plan``.
 
+    A resource that runs and is to be removed is stopped by that one, and removed by a second.
+
     Returns what Pacemaker does then; nothing if nothing had to change. Refuses when the cluster is not
     ready, when a node would be fenced, and, unless allowed, when the database would be interrupted.
 
@@ -296,11 +298,29 @@ def apply(document, allow_restart=False):
         if not found:
             return []
         planned = _judged(cib, new, wanted, allow_restart, found.changes())
-        if _patched(cib, new):
+        leaving = cib_merge.leaving(cib, new, [action.target for action in planned if action.what == "stop"])
+        if leaving:
+            # A run that was interrupted may have told them to stop.
+            if all(map(cib_merge.is_stopped, leaving)) or _patched(cib, cib_merge.with_stopped(new, leaving)):
+                _wait_stopped([item.get("id") for item in leaving])
+                apply(document, allow_restart)
+                return [str(action) for action in planned]
+        elif _patched(cib, new):
             return [str(action) for action in planned]
     raise HadbError(
         f"the cluster's configuration was changed by somebody else {_TRIES} times meanwhile. What to do: find out who writes it, then run again"
     )
+
+
+def _wait_stopped(names):
+    """Wait before they are removed: of a resource that it only found running, Pacemaker keeps no parameters for the stop."""
+    __salt__["pacemaker.settled"](expected=[])
+    resources = status()["resources"]
+    active = [name for name in names if resources.get(name, {}).get("active")]
+    if active:
+        raise HadbError(
+            f"{', '.join(active)} left the pillar and has not stopped. What to do: see `salt-run hadb.status`, then run again"
+        )
 
 
 def _judged(cib, new, wanted, allow_restart, changes):

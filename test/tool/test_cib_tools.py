@@ -15,7 +15,7 @@ from cib_document import AGENT_SETS, with_addresses_in_the_group, with_mandatory
 from cib_document import document as shipped
 from joined_module import pacemaker
 
-from hadb_core.errors import CommandFailed, Refused
+from hadb_core.errors import CommandFailed, HadbError, Refused
 from hadb_core.pacemaker import cib_change, cib_merge
 from hadb_core.pacemaker.cib_values import PROPERTIES, PROPERTIES_SINCE, release
 from hadb_core.pacemaker.cib_wanted import wanted
@@ -234,12 +234,18 @@ def test_a_cluster_whose_server_was_bound_to_its_addresses_is_changed_online(bui
     assert built.module.plan(built.document())["changes"] == {}
 
 
-def test_an_address_comes_and_goes_and_nothing_else_happens(built):
+def test_an_address_comes_and_goes_and_nothing_else_happens(built, monkeypatch):
     node = built.module.where()
     more = built.document(vips={"cinder": {"address": "10.20.0.52", "prefix_length": 24, "interface": "vec0"}})
     assert built.module.apply(more) == [f"start vip-cinder on {node}"]
     built.let_pacemaker_work()
+    monkeypatch.setitem(built.module.salt, "pacemaker.settled", lambda **_: None)
+    with pytest.raises(HadbError, match="vip-cinder left the pillar and has not stopped"):
+        built.module.apply(built.document())
+    assert "primitive vip-cinder" in built.module.configuration()["objects"], "it was removed while it ran"
+    monkeypatch.setitem(built.module.salt, "pacemaker.settled", lambda **_: built.let_pacemaker_work())
     assert [action.partition(" (")[0] for action in built.module.apply(built.document())] == [f"stop vip-cinder on {node}"]
+    assert "primitive vip-cinder" not in built.module.configuration()["objects"]
     renamed = without_vip("nova", built.document(vips={"nova2": built.document()["vips"]["nova"]}))
     assert "stop vip-nova" in built.module.plan(renamed)["refused"], "the same address under another name is an interruption"
 

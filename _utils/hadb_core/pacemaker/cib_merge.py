@@ -20,6 +20,8 @@ from hadb_core.pacemaker.cib_wanted import TAG, Wanted
 from hadb_core.resources import GROUP
 
 _LEVELS = "fencing-topology"
+_ROLE = "meta_attributes/nvpair[@name='target-role']"
+_PRIMITIVES = "configuration/resources//primitive"
 # Attributes in which constraints name other objects.
 _REFERENCES = ("rsc", "with-rsc", "first", "then")
 
@@ -99,6 +101,33 @@ def merge(root: ET.Element, wanted: Wanted) -> ET.Element:
     for level in wanted.levels:
         _place(_section(config, _LEVELS), level)
     _merge_record(config, record)
+    return new
+
+
+def leaving(old: ET.Element, new: ET.Element, stopping: Iterable[str]) -> list[ET.Element]:
+    """Return the primitives that a change removes and stops at once; not fencing devices, whose stop runs no agent."""
+    gone = set(stopping) - {item.get("id") for item in new.iterfind(_PRIMITIVES)}
+    return [item for item in old.iterfind(_PRIMITIVES) if item.get("id") in gone and item.get("class") != "stonith"]
+
+
+def is_stopped(primitive: ET.Element) -> bool:
+    """Return whether a primitive is told to stop."""
+    return any(role.get("value") == "Stopped" for role in primitive.iterfind(_ROLE))
+
+
+def with_stopped(root: ET.Element, primitives: Iterable[ET.Element]) -> ET.Element:
+    """Return a copy of the CIB that also has these primitives: stopped, in no group, and hadb's."""
+    new = copy.deepcopy(root)
+    config = new.find("configuration")
+    assert config is not None  # parse() made sure
+    for primitive in map(copy.deepcopy, primitives):
+        name = primitive.get("id", "")
+        meta = _plain_set(primitive, "meta_attributes", f"{name}-meta_attributes")
+        roles = primitive.findall(_ROLE)
+        for role in roles or [_append(meta, "target-role", "")]:
+            role.set("value", "Stopped")
+        _section(config, "resources").append(primitive)
+        _merge_record(config, [*owned(new), name])
     return new
 
 

@@ -148,6 +148,17 @@ def test_a_member_that_left_the_pillar_leaves_the_group() -> None:
     )
 
 
+def test_what_leaves_while_it_runs_is_kept_stopped_and_goes_with_the_next_merge() -> None:
+    want = wanted(group=f'<group id="db">{SERVER}</group>')
+    new = cib_merge.merge(live(), want)
+    assert cib_merge.leaving(live(), new, ["server"]) == []
+    (leaving,) = cib_merge.leaving(live(), new, ["fs", "server"])
+    between = cib_merge.with_stopped(new, [leaving])
+    (kept,) = between.findall("configuration/resources/primitive[@id='fs']")
+    assert cib_merge.is_stopped(kept) and not cib_merge.is_stopped(leaving)
+    assert part("resources", between, want) == part("resources", live(), want)
+
+
 def test_a_record_in_another_order_stays_and_another_tag_too() -> None:
     names = ("server", "fs", "loc", "db", "fence-db1")
     tags = '<tags><tag id="theirs">{}</tag><tag id="hadb">{}</tag></tags>'.format(
