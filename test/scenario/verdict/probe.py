@@ -12,6 +12,7 @@ import sys
 import time
 
 SERVERS = ("mariadbd", "mysqld")
+ERRANDS = {"--bootstrap", "--version"}
 # A process can become the server by exec only soon after it appeared; after as many looks it is taken as known.
 LOOKS = 20
 
@@ -65,16 +66,16 @@ class Servers:
         pids = [entry for entry in os.listdir(self.proc) if entry.isdigit()]  # noqa: PTH208 - as above
         self.looks = {pid: self.looks.get(pid, 0) + 1 for pid in pids}
         for pid in pids:
-            if self.looks[pid] <= LOOKS and self._is_server(pid) and not self._fills_a_directory(pid):
+            if self.looks[pid] <= LOOKS and self._is_server(pid) and not self._serves_nobody(pid):
                 self.server = pid
                 # Also when it dies and its number goes to another.
                 self.looks.pop(pid)
                 return True
         return False
 
-    def _fills_a_directory(self, pid):
-        """Return whether it serves nobody and ends by itself: the package has it do so on the local disk when it is installed."""
-        return "--bootstrap" in read(self.proc + "/" + pid + "/cmdline").split("\0")
+    def _serves_nobody(self, pid):
+        """Return whether it ends by itself: it fills a local directory when its package is installed, or is only asked."""
+        return bool(ERRANDS & set(read(self.proc + "/" + pid + "/cmdline").split("\0")))
 
     def _is_server(self, pid):
         stat = read(self.proc + "/" + pid + "/stat")

@@ -69,6 +69,12 @@ def test_package_that_makes_its_own_local_instance_is_no_server(tmp_path: Path) 
     assert probe.Servers(str(tmp_path)).running()
 
 
+def test_server_that_is_asked_for_its_version_is_no_server(tmp_path: Path) -> None:
+    process(tmp_path, 7, "mariadbd")
+    (tmp_path / "7/cmdline").write_text("/usr/sbin/mariadbd\0--version\0")
+    assert not probe.Servers(str(tmp_path)).running()
+
+
 def test_holes_and_zeros_do_not_count_and_contents_and_places_do(tmp_path: Path) -> None:
     def made(*writes: tuple[int, bytes]) -> str:
         path = tmp_path / "lun.img"
