@@ -107,7 +107,11 @@ def merge(root: ET.Element, wanted: Wanted) -> ET.Element:
 def leaving(old: ET.Element, new: ET.Element, stopping: Iterable[str]) -> list[ET.Element]:
     """Return the primitives that a change removes and stops at once; not fencing devices, whose stop runs no agent."""
     gone = set(stopping) - {item.get("id") for item in new.iterfind(_PRIMITIVES)}
-    return [item for item in old.iterfind(_PRIMITIVES) if item.get("id") in gone and item.get("class") != "stonith"]
+    return [
+        item
+        for item in old.iterfind(_PRIMITIVES)
+        if item.get("id") in gone and item.get("class") != "stonith"
+    ]
 
 
 def is_stopped(primitive: ET.Element) -> bool:

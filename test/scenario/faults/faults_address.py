@@ -35,7 +35,11 @@ def take_vip_away(stage: Stage) -> None:
     """An address leaves the pillar and is stopped, comes back and is started; nothing needs leave, and the server goes on."""
     lab, server = stage.lab, stage.server(stage.active)
     # As after a cleanup or a restart of Pacemaker: it has found the address there, and does not know with what it was started.
-    lab.ask(stage.active, f"crm_resource --refresh --resource vip-{_VIP} && crm_resource --wait", timeout=SEEN_SECONDS)
+    lab.ask(
+        stage.active,
+        f"crm_resource --refresh --resource vip-{_VIP} && crm_resource --wait",
+        timeout=SEEN_SECONDS,
+    )
     with saying(lab, {f"hadb:vips:{_VIP}": GONE}):
         _applied(stage)
         gone = f"vip-{_VIP}"
