@@ -50,7 +50,8 @@ def ask(
     nodes
         ``{node: minion id}``; default: both nodes of the master's own pillar.
     quick
-        Give up a silent minion when it takes twice as long as the others, after 4 seconds at the earliest, and both after 15.
+        Give up a silent minion when it takes twice as long as the others, after 4 seconds at the earliest; after 15
+        while no answer has come from a running cluster.
 
     Returns ``{"found": {node: answer}, "failed": {node: {"error": why, "remedy": what to do, "silent": bool}}}``.
 

@@ -142,7 +142,10 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     # Of the node that knows most: one that is cut off takes the other for lost.
     foreseen = next((facts[node].get("takeover") for node, known in views.items() if known is best), None)
     bmc = _bmc(master, settings, where) if takeover.idle_fence(best, where) else ""
-    summary = takeover.headline(best, where, None if is_error(foreseen) else foreseen, [*waits, *holds], bmc)
+    # Where no Pacemaker is seen, the database may well run on a node that has told nothing.
+    untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
+    why = [*untold, *waits, *holds]
+    summary = takeover.headline(best, where, None if is_error(foreseen) else foreseen, why, bmc)
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
         "cluster": summary,

@@ -14,6 +14,8 @@ DEVICE = "quorum device"
 SILENT = "it did not answer; is its salt-minion running?"
 # For how long a silent minion is waited for: so many times as long as the last one took that has answered, and so many seconds at least.
 _TIMES, _LEAST = 2, 4.0
+# A node that has no cluster to look at answers at once, which says nothing of how long the other one needs.
+_LEAST_ALONE = 15.0
 # How Salt's tracebacks name hadb's own errors.
 _OURS = re.compile(r"\bhadb_core\.[a-z_.]+(?=[A-Z]\w+(?:: |$))")
 
@@ -61,7 +63,8 @@ def in_time(
     for answer in answers:
         if answer:
             found.update(answer)
-            end = max(_LEAST, _TIMES * passed())
+            least = _LEAST if any(map(_has_looked, found.values())) else _LEAST_ALONE
+            end = max(least, _TIMES * passed())
         if len(found) >= len(minions) or passed() > end:
             break
     return found
@@ -100,6 +103,14 @@ def told(failed: Mapping[str, Mapping[str, Any]]) -> str:
         f"{node}: {why['error']}" + (f". What to do: {why['remedy']}" if why["remedy"] else "")
         for node, why in sorted(failed.items())
     )
+
+
+def _has_looked(answer: Mapping[str, Any]) -> bool:
+    """Return False for a failure, and for facts or a status line of a node that sees no cluster."""
+    said = answer.get("ret")
+    if isinstance(said, Mapping) and "cluster" in said:
+        return bool(said["cluster"].get("running"))
+    return not answer.get("retcode") and not str(said).startswith("UNKNOWN")
 
 
 def _host(minion: str) -> str:

@@ -317,6 +317,13 @@ def test_what_no_node_knows_is_unknown_not_stopped(master):
     )
 
 
+def test_the_line_names_the_silent_node_where_the_other_one_has_no_pacemaker(master):
+    master.facts = {"db1": {"cluster": {"running": False, "reason": "there is no CIB", "holds": []}}}
+    assert master.runner.status()["cluster"] == (
+        "UNKNOWN: nobody can tell where the database is; db2: no answer from its Salt minion"
+    )
+
+
 def test_minions_may_have_other_names_than_their_nodes(master):
     master.pillar["hadb"]["nodes"]["db1"]["minion_id"] = "rack4-left"
     facts = whole()

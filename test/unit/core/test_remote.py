@@ -59,6 +59,28 @@ def test_a_silent_minion_is_waited_for_as_long_again_as_the_other_one_took(first
     assert clock[0] == waited
 
 
+@pytest.mark.parametrize(
+    ("at_once", "waited"),
+    [
+        ({"ret": {"cluster": {"running": True}}}, 5),
+        ({"ret": "OK: database on db1, db2 can take over"}, 5),
+        ({"ret": {"cluster": {"running": False}}}, 16),
+        ({"ret": {"cluster": {"error": "crm_mon failed"}}}, 16),
+        ({"ret": "UNKNOWN: nobody can tell where the database is"}, 16),
+        ({"ret": "'hadb.facts' is not available.", "retcode": 254}, 16),
+    ],
+)
+def test_a_node_without_a_cluster_is_no_measure_for_the_other_one(at_once, waited):
+    clock = [0]
+
+    def answers():
+        for clock[0] in range(1, 60):
+            yield {"m1": at_once} if clock[0] == 1 else None
+
+    assert list(in_time(answers(), ["m1", "m2"], lambda: clock[0])) == ["m1"]
+    assert clock[0] == waited
+
+
 def test_many_minions_are_waited_for_while_answers_come():
     clock = [0]
 
