@@ -12,7 +12,7 @@ import sys
 import time
 
 SERVERS = ("mariadbd", "mysqld")
-ERRANDS = {"--bootstrap", "--version"}
+ERRANDS = {"--bootstrap", "--version", "--help", "--validate-config"}
 # A process can become the server by exec only soon after it appeared; after as many looks it is taken as known.
 LOOKS = 20
 

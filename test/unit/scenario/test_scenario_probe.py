@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from scenario.formula import digest
 from scenario.verdict import probe
 
@@ -69,9 +70,10 @@ def test_package_that_makes_its_own_local_instance_is_no_server(tmp_path: Path) 
     assert probe.Servers(str(tmp_path)).running()
 
 
-def test_server_that_is_asked_for_its_version_is_no_server(tmp_path: Path) -> None:
+@pytest.mark.parametrize("question", ["--version", "--help\0--verbose", "--validate-config"])
+def test_server_that_is_only_asked_something_is_no_server(tmp_path: Path, question: str) -> None:
     process(tmp_path, 7, "mariadbd")
-    (tmp_path / "7/cmdline").write_text("/usr/sbin/mariadbd\0--version\0")
+    (tmp_path / "7/cmdline").write_text(f"/usr/sbin/mariadbd\0{question}\0")
     assert not probe.Servers(str(tmp_path)).running()
 
 
