@@ -270,12 +270,10 @@ def simulate(document=None, standby=None, online=None, lost=None, move=None, ban
 @arguments.checked
 def apply(document, allow_restart=False):
     """
-    Internal. Bring what is wanted into the CIB as one transaction: one patch, one epoch, one transition.
+    Internal. Bring what is wanted into the CIB as one patch; a resource that runs and is to go is removed by a second, once it has stopped.
 
     document, allow_restart
         As in ``plan``.
-
-    A resource that runs and is to be removed is stopped by that one, and removed by a second.
 
     Returns what Pacemaker does then; nothing if nothing had to change. Refuses when the cluster is not
     ready, when a node would be fenced, and, unless allowed, when the database would be interrupted.
@@ -286,7 +284,7 @@ def apply(document, allow_restart=False):
 
         salt db1 pacemaker.apply "$(cat document.json)"
     """
-    wanted = cib_wanted.wanted(document)
+    wanted, done = cib_wanted.wanted(document), []
     for _ in range(_TRIES):
         cib, absent = _live()
         if absent:
@@ -296,20 +294,23 @@ def apply(document, allow_restart=False):
         new = cib_merge.merge(cib, wanted)
         found = cib_plan.compared(cib, new, wanted)
         if not found:
-            return []
+            return done
         planned = _judged(cib, new, wanted, allow_restart, found.changes())
-        leaving = cib_merge.leaving(cib, new, [action.target for action in planned if action.what == "stop"])
-        if leaving:
-            # A run that was interrupted may have told them to stop.
-            if all(map(cib_merge.is_stopped, leaving)) or _patched(cib, cib_merge.with_stopped(new, leaving)):
-                _wait_stopped([item.get("id") for item in leaving])
-                apply(document, allow_restart)
-                return [str(action) for action in planned]
-        elif _patched(cib, new):
-            return [str(action) for action in planned]
+        leaving = cib_merge.leaving(cib, new, _stops(planned))
+        # A run that was interrupted may have told them to stop.
+        told = leaving and all(map(cib_merge.is_stopped, leaving))
+        if told or _patched(cib, cib_merge.with_stopped(new, leaving)):
+            done = done or [str(action) for action in planned]
+            if not leaving:
+                return done
+            _wait_stopped([item.get("id") for item in leaving])
     raise HadbError(
         f"the cluster's configuration was changed by somebody else {_TRIES} times meanwhile. What to do: find out who writes it, then run again"
     )
+
+
+def _stops(actions):
+    return {action.target for action in actions if action.what == "stop"}
 
 
 def _wait_stopped(names):
@@ -325,7 +326,8 @@ def _wait_stopped(names):
 
 def _judged(cib, new, wanted, allow_restart, changes):
     """Return what Pacemaker would do with the new CIB; refuse what must not happen."""
-    cib_guard.refuse_unready(status(), wanted.nodes, first=not cib_merge.owned(cib))
+    state = status()
+    cib_guard.refuse_unready(state, wanted.nodes, first=not cib_merge.owned(cib))
     cib_guard.refuse_missing_agents(cib_agents.named(new) - cib_agents.named(cib), _installed)
     verify = ["crm_verify", "--verbose", "--xml-pipe"]
     verified = _run(verify, stdin=_text(new), answers=(0, _CONFIG), hide=secrets(cib))
@@ -335,6 +337,8 @@ def _judged(cib, new, wanted, allow_restart, changes):
             f"Pacemaker would not accept this configuration: {'; '.join(errors)}", "correct the pillar"
         )
     planned, anyway = _simulated(new), _simulated(cib)
+    running = {name for name, resource in state["resources"].items() if resource["active"]}
+    cib_guard.refuse_unstopped(cib_merge.leaving(cib, new, running - _stops(planned)))
     found = cib_simulation.disruptions(planned, anyway, cib_guard.interruptible(cib, wanted))
     if not allow_restart or any(action.what == "fence" for action in found):
         cib_guard.refuse_disruptions(found, changes)

@@ -239,6 +239,11 @@ def test_an_address_comes_and_goes_and_nothing_else_happens(built, monkeypatch):
     more = built.document(vips={"cinder": {"address": "10.20.0.52", "prefix_length": 24, "interface": "vec0"}})
     assert built.module.apply(more) == [f"start vip-cinder on {node}"]
     built.let_pacemaker_work()
+    built.tool("crm_attribute", "--name=maintenance-mode", "--update=true")
+    assert "vip-cinder left the pillar and runs" in built.module.plan(built.document())["refused"]
+    with pytest.raises(Refused, match="as in maintenance mode"):
+        built.module.apply(built.document())
+    built.tool("crm_attribute", "--name=maintenance-mode", "--delete")
     monkeypatch.setitem(built.module.salt, "pacemaker.settled", lambda **_: None)
     with pytest.raises(HadbError, match="vip-cinder left the pillar and has not stopped"):
         built.module.apply(built.document())

@@ -48,6 +48,18 @@ def refuse_unready(state: Mapping[str, Any], nodes: Sequence[str], first: bool) 
         )
 
 
+def refuse_unstopped(removed: Iterable[ET.Element]) -> None:
+    """Raise :class:`~hadb_core.errors.Refused` for resources that would go on running when they are removed.
+
+    Their stop would come later, without their parameters: it can fail, and then the node is fenced.
+    """
+    if names := ", ".join(item.get("id", "") for item in removed):
+        raise Refused(
+            f"{names} left the pillar and runs, but Pacemaker would not stop it, as in maintenance mode",
+            "end the maintenance (`salt-run hadb.status` names it), then run again",
+        )
+
+
 def refuse_missing_agents(
     wanted: Iterable[tuple[str, str]], installed: Callable[[str], Collection[str]]
 ) -> None:

@@ -104,9 +104,9 @@ def merge(root: ET.Element, wanted: Wanted) -> ET.Element:
     return new
 
 
-def leaving(old: ET.Element, new: ET.Element, stopping: Iterable[str]) -> list[ET.Element]:
-    """Return the primitives that a change removes and stops at once; not fencing devices, whose stop runs no agent."""
-    gone = set(stopping) - {item.get("id") for item in new.iterfind(_PRIMITIVES)}
+def leaving(old: ET.Element, new: ET.Element, names: Iterable[str]) -> list[ET.Element]:
+    """Return those of the named primitives that a change removes; not fencing devices, whose stop runs no agent."""
+    gone = set(names) - {item.get("id") for item in new.iterfind(_PRIMITIVES)}
     return [
         item
         for item in old.iterfind(_PRIMITIVES)
