@@ -10,8 +10,8 @@ SALT ?= 3008.3
 HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 # Of the tests with a Salt master `make test` runs OLDER with the older Salt, leaves LATER out, and runs the rest with the newer Salt.
 # `make faults` runs all with both.
-OLDER = every_step or corosync_key or minion_that_is_down or two_runs
-LATER = gitfs or another_environment
+OLDER = every_step
+LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula
 # What `make faults` plays in one lab, in this order.
 PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters
 COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95

@@ -21,6 +21,7 @@ _PRECIOUS_MIB = 16
 
 
 @needs_blank
+@pytest.mark.skipif(not EVERYTHING, reason="`make faults` predicts all stages")
 def test_blank_nodes_are_predicted_and_left_alone(blank: Lab) -> None:
     prediction = Prediction(blank, "blank")
     assert (prediction.different, prediction.returncode, prediction.failed, prediction.wrong()) == ([], 0, {}, [])

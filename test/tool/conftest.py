@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from chroots import EVERYWHERE
 from database_agent import Database
 from database_chroot import Node, small
 
@@ -19,11 +20,14 @@ _TIMED = (
     "test_fence_hadb", "test_ipmi_fencing", "test_quorum_device", "test_redfish", "test_reservation_agents",
     "test_resource_agents", "test_tickle",
 )  # fmt: skip
+_LATER = pytest.mark.skipif(not EVERYWHERE, reason="MySQL and Debian unstable: `make faults`, or HADB_FAULTS=all")
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     if item.path.name.startswith(_TIMED):
         item.add_marker("timed")
+    if hasattr(item, "callspec") and "sid" in item.callspec.params.values():
+        item.add_marker(_LATER)
     # A file stays with one worker, for what its tests share. Those of backups share nothing, and take longest.
     if item.path.name != "test_backup.py":
         item.add_marker(pytest.mark.xdist_group(item.path.stem))

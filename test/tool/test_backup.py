@@ -84,7 +84,7 @@ def test_the_whole_database_or_one_is_restored_and_the_old_data_kept(site):
     assert contents(backup) == written
 
 
-@every_server
+@any_server
 def test_a_second_restore_follows_what_clients_saw_through_a_torn_commit(site):
     site.backup()
     before = tick()
@@ -350,7 +350,7 @@ def test_a_backup_of_an_older_series_is_upgraded_and_one_of_a_later_refused(site
         older.restore(name=new)
 
 
-@every_server
+@any_server
 def test_settings_are_read_back_and_removed_ones_end(site):
     usual = {"default_time_zone": "+01:00", "transaction_isolation": "READ-COMMITTED", "long_query_time": 3}
     site.restart(**usual, wait_timeout=77)

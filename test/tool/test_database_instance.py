@@ -431,8 +431,9 @@ def test_the_cluster_agent_runs_the_instance(instance: Node) -> None:
     assert agent("monitor") == 7
 
 
-def test_mysqls_own_apparmor_profile_takes_the_rules(tmp_path: Path) -> None:
-    node = Node("sid", tmp_path)
+@pytest.mark.parametrize("suite", ["sid"])
+def test_mysqls_own_apparmor_profile_takes_the_rules(tmp_path: Path, suite: str) -> None:
+    node = Node(suite, tmp_path)
     local = node.root / "etc/apparmor.d/local/usr.sbin.mysqld"
     local.unlink(missing_ok=True)
     wanted: dict[str, Any] = {
