@@ -20,7 +20,9 @@ _TIMED = (
     "test_fence_hadb", "test_ipmi_fencing", "test_quorum_device", "test_redfish", "test_reservation_agents",
     "test_resource_agents", "test_tickle",
 )  # fmt: skip
-_LATER = pytest.mark.skipif(not EVERYWHERE, reason="MySQL and Debian unstable: `make faults`, or HADB_FAULTS=all")
+_LATER = pytest.mark.skipif(
+    not EVERYWHERE, reason="MySQL and Debian unstable: `make faults`, or HADB_FAULTS=all"
+)
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from hadb_core.findings import Finding, is_error
+from hadb_core.resources import SERVER
 
 STEP = "takeover"
 _CODES = {"OK": 0, "WARNING": 1, "DOWN": 2, "UNKNOWN": 3}
@@ -71,13 +72,16 @@ def headline(
         word = "DOWN" if where == "stopped" else "UNKNOWN"
         return f"{word}: the database is {where}; {next(iter(why), 'see nodes')}"
     runs = f"database on {where}"
+    for one in (takeover or {}).get("findings", ()):
+        if one["severity"] == "down":
+            return f"DOWN: {runs}, but clients are not served: {one['found']}; {one['remedy']}"
+    # Pacemaker names the node from the first moment of a start to the last of a stop.
+    if (role := cluster["resources"].get(SERVER, {}).get("role")) in ("Starting", "Stopping"):
+        return f"DOWN: {runs}, but clients are not served: the server is {role.lower()}; wait, then ask again"
     if takeover is None:
         return (
             f"WARNING: {runs}; nobody can tell whether the other node can take over: `salt-run hadb.verify`"
         )
-    for one in takeover.get("findings", ()):
-        if one["severity"] == "down":
-            return f"DOWN: {runs}, but clients are not served: {one['found']}; {one['remedy']}"
     node = takeover["node"]
     if not takeover["ready"]:
         reason = next(

@@ -105,6 +105,16 @@ def test_the_first_line_of_the_status(known, where, takeover, line):
     assert headline(known, where, takeover, ["the first cause", "b"]) == line
 
 
+@pytest.mark.parametrize("takeover", [READY, None])
+@pytest.mark.parametrize("role", ["Starting", "Stopping"])
+def test_a_server_that_starts_or_stops_serves_nobody(role, takeover):
+    known = cluster()
+    known["resources"]["db-server"]["role"] = role
+    assert headline(known, "db1", takeover, []).startswith(
+        f"DOWN: database on db1, but clients are not served: the server is {role.lower()}; "
+    )
+
+
 def test_a_line_without_a_known_cause_says_where_to_look():
     assert headline(None, "unknown", None, []).endswith("; see nodes")
     assert headline(cluster(), "stopped", READY, []) == "DOWN: the database is stopped; see nodes"
