@@ -31,6 +31,8 @@ def test_blank_nodes_are_predicted_and_left_alone(blank: Lab) -> None:
 
 @needs_blank
 def test_bad_pillar_is_refused_with_every_fault_before_anything_is_touched(blank: Lab) -> None:
+    # The README's first command does it on a site; without it a node has nothing that could read the pillar.
+    blank.verb("salt", "--out=quiet", "db*", "saltutil.sync_all")
     before = _fingerprint(blank)
     bad = {"hadb": {"vipz": {}, "nodes": {"db1": {"address": "300.1.2.3"}}, "storage": {"vg": "$(touch /tmp/pwned)"}}}
     override = f"pillar={json.dumps(bad)}"
