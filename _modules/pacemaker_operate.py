@@ -7,7 +7,7 @@ checks the names that it is given, waits until the cluster has settled, and tell
 import time
 
 from hadb_core import arguments, files
-from hadb_core.effects import journal
+from hadb_core.effects import journal, preference
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
 from hadb_core.pacemaker.cib_group import GROUP
@@ -16,8 +16,6 @@ from hadb_core.resources import SERVER
 
 __virtualname__ = "pacemaker"
 
-# crm_exit_t of Pacemaker's include/crm/common/results.h
-_TIMED_OUT = 124
 # Seconds between two looks at a cluster that is not settled yet.
 _PAUSE = 1
 # Seconds until a group has stopped on one node and started on the other, a slow unmount included.
@@ -71,7 +69,7 @@ def settled(timeout=120, expected=None):
         state = _status()
         lacking = cib_status.unsettled(state, expected)
         if state["running"] and state["cluster"]["dc"] and left >= 1:
-            busy = _busy(left)
+            busy = preference.busy(__salt__["cmd.run_all"], left)
             lacking = cib_status.unsettled(_status(), expected)
             lacking += ["a transition is in progress"] if busy else []
         waited = time.monotonic() - begun
@@ -191,7 +189,7 @@ def cleanup(resource=None, timeout=120, test=False):
         _objects(resource)
     if test:
         return {"would": f"clear the failures of {resource or 'all resources'}"}
-    if state["cluster"]["dc"] and timeout >= 1 and _busy(timeout):
+    if state["cluster"]["dc"] and timeout >= 1 and preference.busy(__salt__["cmd.run_all"], timeout):
         raise Refused(
             f"Pacemaker is still at work after {timeout} s, and a cleanup now could meet an action that is just being started",
             "`crm_mon -1rf` and `salt-run hadb.status` say what it is at; if it waits for this cleanup, call it with timeout=0",
@@ -238,17 +236,14 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False, by="pacem
         _refuse_unable(__salt__["pacemaker.takeover"](node, resource), resource)
     if test:
         return {"would": f"move {resource} to {node}"}
-    # A preference that this node does not live to lift would take the database back to a node that fails, as soon as that returns.
-    limit, killed = f"--lifetime=PT{timeout}S", files.changed(_KILLED)
+    begun, killed = time.monotonic(), files.changed(_KILLED)
     journal.note(by, f"{resource} moves to {node}")
-    try:
-        _run(["crm_resource", "--move", "--resource", resource, "--node", node, limit])
-        answer = settled(timeout)
-    finally:
-        # The preference has done its work; resource-stickiness keeps the resource where it is now. Only this
-        # node's: without it every ban of the resource would be lifted, also an operator's.
-        _run(["crm_resource", "--clear", "--resource", resource, "--node", node])
-    lacking = answer["lacking"] + _elsewhere(objects, resource, node)
+    stayed = preference.move(__salt__["cmd.run_all"], resource, node, timeout)
+    moving = time.monotonic() - begun
+    answer = settled(max(timeout - moving, 0))
+    answer["waited"] = round(answer["waited"] + moving, 1)
+    lacking = [] if stayed else [f"{node} left the cluster during the move"]
+    lacking += answer["lacking"] + _elsewhere(objects, resource, node)
     if files.changed(_KILLED) != killed:
         answer["killed"] = True
     return {**answer, "settled": not lacking, "lacking": lacking}
@@ -403,13 +398,6 @@ def fence(node, confirm, test=False, by="pacemaker.fence"):
     journal.note(by, f"{node} is fenced")
     _run(["stonith_admin", "--reboot", node], timeout=_FENCE)
     return _status()["fencing_history"][:1]
-
-
-def _busy(timeout):
-    """Wait until Pacemaker has nothing left to do, and return whether it has still something after so many seconds."""
-    # It simulates the live CIB until no action is left, so it also sees what is not begun yet.
-    wait = ["crm_resource", "--wait", f"--timeout={int(timeout)}"]
-    return _run(wait, answers=(0, _TIMED_OUT), timeout=timeout + 10).code == _TIMED_OUT
 
 
 def _target_role(resource, *words):

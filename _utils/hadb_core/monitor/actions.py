@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.effects import forecast
+from hadb_core.effects import forecast, preference
 from hadb_core.errors import HadbError
 from hadb_core.monitor.node import Node
 from hadb_core.pacemaker import cib_change, cib_plan, cib_status, takeover_obstacles
@@ -30,12 +30,7 @@ def peer_is_ready(node: Node) -> bool:
 def move(node: Node) -> None:
     """Move the database to the other node, and leave no constraint."""
     cib_change.refuse_placed(cib_plan.snapshot(forecast.cib(directly)), GROUP, node.other)
-    where = ["--resource", GROUP, "--node", node.other]
-    try:
-        run(directly, ["crm_resource", "--move", *where, f"--lifetime=PT{_MOVE}S"])
-        run(directly, ["crm_resource", "--wait", f"--timeout={_MOVE}"], timeout=None)
-    finally:
-        run(directly, ["crm_resource", "--clear", *where])
+    preference.move(directly, GROUP, node.other, _MOVE)
 
 
 class CrashLoop:

@@ -11,6 +11,7 @@ from hadb_core.errors import CommandFailed, HadbError, Invalid, Refused
 from refusal import refused
 
 WAIT = ["crm_resource", "--wait"]
+CLEAR = ["crm_resource", "--clear", "--resource", "db", "--node", "db2"]
 
 
 @pytest.fixture
@@ -200,9 +201,9 @@ def test_a_move_to_a_node_that_could_not_run_the_database_stops_nothing(module, 
 
 def test_a_move_that_is_forced_asks_nobody(module, commands, real, moved):
     expect_move(commands, real)
-    commands.expect_status(real).expect(["crm_resource", "--move"])
+    commands.expect_status(real).expect(["crm_resource", "--move"]).expect(WAIT).expect(CLEAR)
     expect_settled(commands, real, after=moved)
-    commands.expect(["crm_resource", "--clear"]).expect_status(real)
+    commands.expect_status(real)
     module.move("db2", force=True)
 
 
@@ -211,8 +212,8 @@ def test_a_move_clears_only_the_constraint_that_it_made(module, commands, real, 
     commands.expect_status(real)
     expect_takeover(commands, real)
     commands.expect(["crm_resource", "--move", "--resource", "db", "--node", "db2", "--lifetime=PT300S"])
+    commands.expect(WAIT, code=124).expect(MON, out=real("crm_mon-running")).expect(WAIT).expect(CLEAR)
     expect_settled(commands, real, after=moved)
-    commands.expect(["crm_resource", "--clear", "--resource", "db", "--node", "db2"])
     commands.expect(QUERY, out=real("cib-running")).expect(MON, out=moved)
     answer = module.move("db2")
     assert answer["settled"] and answer["lacking"] == []
@@ -222,11 +223,23 @@ def test_a_move_that_ends_elsewhere_is_not_called_a_success(module, commands, re
     expect_move(commands, real)
     commands.expect_status(real)
     expect_takeover(commands, real)
-    commands.expect(["crm_resource", "--move"])
+    commands.expect(["crm_resource", "--move"]).expect(WAIT).expect(CLEAR)
     expect_settled(commands, real)
-    commands.expect(["crm_resource", "--clear"]).expect_status(real)
+    commands.expect_status(real)
     answer = module.move("db2")
     assert not answer["settled"] and "db-server runs on db1, not on db2" in answer["lacking"]
+
+
+def test_the_preference_for_a_node_that_is_lost_in_the_move_is_lifted_before_it_returns(
+    module, commands, real
+):
+    expect_move(commands, real)
+    commands.expect_status(real).expect(["crm_resource", "--move"])
+    commands.expect(WAIT, code=124).expect(MON, out=real("crm_mon-fenced")).expect(CLEAR)
+    expect_settled(commands, real)
+    commands.expect_status(real)
+    answer = module.move("db2", force=True)
+    assert not answer["settled"] and answer["lacking"][0] == "db2 left the cluster during the move"
 
 
 def test_what_is_there_already_is_not_moved(module, commands, real):
@@ -248,9 +261,8 @@ def test_a_move_leaves_no_constraint_even_when_it_fails(module, commands, real):
     commands.expect_status(real)
     expect_takeover(commands, real)
     commands.expect(["crm_resource", "--move", "--resource", "db", "--node", "db2"])
-    commands.expect_status(real).expect(WAIT, code=70, err="it broke")
-    commands.expect(["crm_resource", "--clear", "--resource", "db", "--node", "db2"])
-    with refused(CommandFailed, "`crm_resource --wait --timeout=299` ended with exit code 70: it broke"):
+    commands.expect(WAIT, code=70, err="it broke").expect(CLEAR)
+    with refused(CommandFailed, "`crm_resource --wait --timeout=5` ended with exit code 70: it broke"):
         module.move("db2")
 
 
