@@ -238,11 +238,10 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False, by="pacem
         return {"would": f"move {resource} to {node}"}
     begun, killed = time.monotonic(), files.changed(_KILLED)
     journal.note(by, f"{resource} moves to {node}")
-    stayed = preference.move(__salt__["cmd.run_all"], resource, node, timeout)
+    lacking = preference.move(__salt__["cmd.run_all"], resource, node, timeout)
     moving = time.monotonic() - begun
     answer = settled(max(timeout - moving, 0))
     answer["waited"] = round(answer["waited"] + moving, 1)
-    lacking = [] if stayed else [f"{node} left the cluster during the move"]
     lacking += answer["lacking"] + _elsewhere(objects, resource, node)
     if files.changed(_KILLED) != killed:
         answer["killed"] = True

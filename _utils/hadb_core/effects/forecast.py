@@ -11,7 +11,14 @@ from typing import Any
 
 from hadb_core.effects import attributes
 from hadb_core.errors import HadbError
-from hadb_core.pacemaker import cib_change, cib_merge, cib_plan, cib_simulation, takeover_obstacles
+from hadb_core.pacemaker import (
+    cib_change,
+    cib_merge,
+    cib_plan,
+    cib_simulation,
+    cib_status,
+    takeover_obstacles,
+)
 from hadb_core.pacemaker.cib_facts import secrets
 from hadb_core.process import RunAll, run
 from hadb_core.resources import GROUP
@@ -51,6 +58,11 @@ def of_pacemaker(
     left = takeover_obstacles.left_behind(planned, moving, node)
     found = takeover_obstacles.obstacles(root, state, left, resource, node)
     return {"active": active, "node": node, "left": left, "obstacles": [one._asdict() for one in found]}
+
+
+def status(run_all: RunAll) -> dict[str, Any]:
+    """Return what ``crm_mon`` says of a cluster that runs."""
+    return cib_status.status(run(run_all, ["crm_mon", "--one-shot", "--output-as=xml"]).out)
 
 
 def cib(run_all: RunAll) -> ET.Element:

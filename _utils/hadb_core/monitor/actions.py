@@ -5,13 +5,12 @@ from __future__ import annotations
 import contextlib
 import time
 from pathlib import Path
-from typing import Any
 
 from hadb_core import files
 from hadb_core.effects import forecast, preference
 from hadb_core.errors import HadbError
 from hadb_core.monitor.node import Node
-from hadb_core.pacemaker import cib_change, cib_plan, cib_status, takeover_obstacles
+from hadb_core.pacemaker import cib_change, cib_plan, takeover_obstacles
 from hadb_core.process import directly, run
 from hadb_core.resources import GROUP, SERVER
 
@@ -23,14 +22,17 @@ _OWED = Path("/var/lib/hadb")
 
 def peer_is_ready(node: Node) -> bool:
     """Return whether the other node would run the database in this one's place."""
-    found = forecast.takeover(directly, _status(), node.other)
+    found = forecast.takeover(directly, forecast.status(directly), node.other)
     return bool(found["ready"] and found["active"] == node.name)
 
 
 def move(node: Node) -> None:
     """Move the database to the other node, and leave no constraint."""
     cib_change.refuse_placed(cib_plan.snapshot(forecast.cib(directly)), GROUP, node.other)
-    preference.move(directly, GROUP, node.other, _MOVE)
+    if why := preference.move(directly, GROUP, node.other, _MOVE):
+        raise HadbError(
+            f"the move of the database to {node.other} failed: {why[0]}; `crm_mon -1rf` says more"
+        )
 
 
 class CrashLoop:
@@ -59,7 +61,7 @@ class CrashLoop:
                 self._pause = min(2 * self._pause, _LONGEST_PAUSE)
 
     def _bans(self) -> list[str]:
-        server = _status()["resources"].get(SERVER)
+        server = forecast.status(directly)["resources"].get(SERVER)
         if not server or server["active"] or server["held"]:
             return []
         cib = forecast.cib(directly)
@@ -82,12 +84,8 @@ def finish_fencing() -> None:
             with contextlib.suppress(HadbError, OSError):
                 run(directly, ["fence_hadb"], stdin=f"{files.text(note)}action=on\n")
             with contextlib.suppress(HadbError):
-                if _status()["cluster"]["with_quorum"]:
+                if forecast.status(directly)["cluster"]["with_quorum"]:
                     break
             time.sleep(10)
         note.unlink(missing_ok=True)
         files.sync(_OWED)
-
-
-def _status() -> dict[str, Any]:
-    return cib_status.status(run(directly, ["crm_mon", "--one-shot", "--output-as=xml"]).out)
