@@ -18,7 +18,7 @@ COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
 .DEFAULT_GOAL := help
 .PHONY: help setup demo test check lint unit unit-new unit-old harness orchestration orchestration-new orchestration-old tool scenario host
-.PHONY: beside-tool beside-unit timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
+.PHONY: beside-tool beside-unit with-deadlines timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -35,8 +35,7 @@ test: ## what CI runs, from lint to the first faults in the lab
 	@$(MAKE) step-lint
 	@$(MAKE) --output-sync=target --jobs=3 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-orchestration-old step-images
 	@$(MAKE) --jobs=2 'OF_TOOL=not timed' step-scenario beside-tool
-	@$(MAKE) --jobs=2 step-timed beside-unit
-	@$(MAKE) step-harness
+	@$(MAKE) --jobs=2 with-deadlines beside-unit
 	@$(PY) test/summary.py
 
 step-%:
@@ -45,9 +44,12 @@ step-%:
 beside-tool:
 	@test/beside $(MAKE) step-tool
 
+with-deadlines:
+	@$(MAKE) --jobs=1 step-timed step-harness
+
 # Coverage takes as much of the processor as the tests themselves: `make unit` has it.
 beside-unit:
-	@test/beside $(MAKE) --jobs=1 COVERAGE= step-unit-new step-unit-old
+	@test/beside $(MAKE) --output-sync=target --jobs=2 COVERAGE= step-unit-old step-unit-new
 
 images: setup
 	$(LAB) images --distro $(DISTRO) --salt $(SALT)

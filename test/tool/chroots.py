@@ -30,9 +30,9 @@ EVERYWHERE = os.environ.get("HADB_FAULTS") == "all"
 # Where the cluster's own programs and the slow cases of servers are tried: `make test` has the time for one release.
 AFFORDED = SUITES if EVERYWHERE else ("trixie",)
 # With which resource agents: the stock ones are the same for hadb on every release.
-AGENTS = (*((suite, "hadb") for suite in AFFORDED), ("trixie", "stock"))
-# Who reads the CIB as a file: always Pacemaker 2 as well as 3.
-CIB_READERS = sorted({*AGENTS, ("bookworm", "hadb")})
+AGENTS = [(suite, "hadb") for suite in AFFORDED] + ([("trixie", "stock")] if EVERYWHERE else [])
+# Who reads the CIB as a file: always Pacemaker 2 as well as 3, and both sets of agents.
+CIB_READERS = sorted({*AGENTS, ("bookworm", "hadb"), ("trixie", "stock")})
 BUILD_SECONDS = 1200
 
 _PACKAGES = (
