@@ -10,7 +10,7 @@ SALT ?= 3008.3
 HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 # Of the tests with a Salt master `make test` runs OLDER with the older Salt, leaves LATER out, and runs the rest with the newer Salt.
 # `make faults` runs all with both.
-OLDER = every_step
+OLDER = every_step or a_clone
 LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula
 # What `make faults` plays in one lab, in this order.
 PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters
@@ -18,7 +18,7 @@ COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
 .DEFAULT_GOAL := help
 .PHONY: help setup demo test check lint unit unit-new unit-old harness orchestration orchestration-new orchestration-old tool scenario host
-.PHONY: beside-tool beside-unit with-deadlines timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
+.PHONY: before-the-lab beside-tool beside-unit with-deadlines timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -29,17 +29,20 @@ demo: host ## two blank nodes become a fenced database, watched live; leaves the
 # Each step goes on whatever became of the others; test/summary.py says how each ended, and ends red if one did. Salt's own tests miss
 # answers beside a lab, so they come first, while its images are built. Tests without deadlines take the processor time that
 # others leave: those of tools while the lab builds the cluster (the faults wait for them to end), unit tests while the timed ones wait.
-test: ## what CI runs, from lint to the first faults in the lab
+test: host ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
-	$(MAKE) --output-sync=target --jobs=3 setup $(OLD)/.ready
-	@$(MAKE) step-lint
-	@$(MAKE) --output-sync=target --jobs=3 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-orchestration-old step-images
+	@$(MAKE) --output-sync=target --jobs=2 step-images before-the-lab
 	@$(MAKE) --jobs=2 'OF_TOOL=not timed' step-scenario beside-tool
 	@$(MAKE) --jobs=2 with-deadlines beside-unit
 	@$(PY) test/summary.py
 
 step-%:
 	@test/step $* $(MAKE) -o setup $*
+
+before-the-lab:
+	$(MAKE) --jobs=2 $(VENV)/.ready $(OLD)/.ready
+	@$(MAKE) step-lint
+	@$(MAKE) --jobs=2 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-orchestration-old
 
 beside-tool:
 	@test/beside $(MAKE) step-tool
@@ -51,7 +54,7 @@ with-deadlines:
 beside-unit:
 	@test/beside $(MAKE) --output-sync=target --jobs=2 COVERAGE= step-unit-old step-unit-new
 
-images: setup
+images: host
 	$(LAB) images --distro $(DISTRO) --salt $(SALT)
 
 check: lint unit ## lint, unit, render and loader tests with both Salts; no lab, two minutes

@@ -31,8 +31,8 @@ EVERYWHERE = os.environ.get("HADB_FAULTS") == "all"
 AFFORDED = SUITES if EVERYWHERE else ("trixie",)
 # With which resource agents: the stock ones are the same for hadb on every release.
 AGENTS = [(suite, "hadb") for suite in AFFORDED] + ([("trixie", "stock")] if EVERYWHERE else [])
-# Who reads the CIB as a file: always Pacemaker 2 as well as 3, and both sets of agents.
-CIB_READERS = sorted({*AGENTS, ("bookworm", "hadb"), ("trixie", "stock")})
+# Who reads the CIB as a file: always Pacemaker 2 as well as 3.
+CIB_READERS = sorted({*AGENTS, ("bookworm", "hadb")})
 BUILD_SECONDS = 1200
 
 _PACKAGES = (

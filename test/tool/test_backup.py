@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 from backup_site import FORMAT_1, PATIENCE, PLACE, Site, tick
-from chroots import AFFORDED, SERVERS
+from chroots import AFFORDED, EVERYWHERE, SERVERS
 from database_chroot import Failed
 from scenario.wait import until
 
@@ -307,7 +307,9 @@ def test_a_restore_that_fails_or_is_killed_leaves_the_old_data_serving(site):
 
 
 @mariadb
-@pytest.mark.parametrize("kind", ["absolute paths", "binlogs elsewhere", "encrypted"])
+@pytest.mark.parametrize(
+    "kind", ["absolute paths", *(["binlogs elsewhere", "encrypted"] if EVERYWHERE else [])]
+)
 def test_sites_with_other_settings_are_restored_twice(site, kind):
     (site.work / "etc/keys").write_text(f"1;{'ab' * 32}\n")
     subprocess.run(["install", "-d", "-o", str(site.uid), site.work / "dbmnt/logs"], check=True)

@@ -42,7 +42,8 @@ def build(target: Path, distro: str, version: str) -> None:
     (root / "root/constraint").write_text(_CONSTRAINT)
     python = _bundle_python(root) if version.startswith(_OLD_SERIES) else "python3"
     enter(root, [python, "-m", "venv", PREFIX])
-    pip = ["/usr/bin/env", "PIP_CONSTRAINT=/root/constraint", f"{PREFIX}/bin/pip"]
+    # Only timelib is compiled, for which hadb has no use; optimizing it takes a minute.
+    pip = ["/usr/bin/env", "CFLAGS=-O0", "PIP_CONSTRAINT=/root/constraint", f"{PREFIX}/bin/pip"]
     enter(root, [*pip, "install", "-q", "--no-compile", f"salt=={version}"])
     for command in COMMANDS:
         (root / "usr/bin" / command).symlink_to(f"{PREFIX}/bin/{command}")

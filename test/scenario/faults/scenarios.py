@@ -33,7 +33,7 @@ ALSO = frozenset((
     "server hung", "server hangs when it is to stop", "server killed again and again", "data directory full",
     "second server started on the passive", "active frozen for a moment", "active without processor time",
     "active out of memory", "root filesystem of the active full", "volume taken by hand on the passive", "pacemakerd killed",
-    "no connection left", "array hangs for a moment", "disk full when the configuration changes",
+    "array hangs for a moment", "disk full when the configuration changes",
     "packets of a heartbeat cable lost", "virtual address taken by a third machine",
 ))  # fmt: skip
 _OTHERS: tuple[Scenario, ...] = (
