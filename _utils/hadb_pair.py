@@ -59,8 +59,7 @@ class Pair:
             raise HadbError("\n".join(self._master["hadb.faults"]()))
         if alone:
             turn.take(turn.path(self._opts["cachedir"], self._minions.values()), within=0)
-        facts = self._master["hadb_master.facts"](["cluster", "takeover"], quick=True)
-        self._facts = {node: known for node, known in facts.items() if self._is_member(known)}
+        self._facts = {node: known for node, known in self._asked().items() if self._is_member(known)}
         if not self._facts:
             raise HadbError("no node reports the cluster's status: `salt-run hadb.status` says why")
         self._seen = next(iter(self._facts.values()))
@@ -71,6 +70,19 @@ class Pair:
         self.name, self._master = cluster, hadb_salt.functions(self._opts, cluster)
         self.settings = self._master["hadb.document"]()
         self._minions = documents.minion_ids(self.settings) if self.settings.get("nodes") else {}
+
+    def _asked(self) -> dict[str, Any]:
+        """Return what both nodes know. A lost node is given up soon; one that is in the cluster may only be busy."""
+        topics = ["cluster", "takeover"]
+        facts: dict[str, Any] = self._master["hadb_master.facts"](topics, quick=True)
+        for known in filter(self._is_member, facts.values()):
+            for node, state in known["cluster"]["nodes"].items():
+                if MINION in facts.get(node, ()) and state["online"] and not state["unclean"]:
+                    say(
+                        f"{node} is in the cluster, but its Salt minion has not answered. Asking it again ..."
+                    )
+                    return dict(self._master["hadb_master.facts"](topics))
+        return facts
 
     @staticmethod
     def _is_member(known: Mapping[str, Any]) -> bool:

@@ -298,6 +298,24 @@ def test_a_silent_node_does_not_keep_the_other_one_from_being_asked(operator: Op
     assert "no node reports the cluster's status" in operator.runner.switchover()["error"]
 
 
+def test_a_busy_active_node_is_waited_for_and_drains_and_moves_the_database_itself(
+    operator: Operator,
+) -> None:
+    known = {"cluster": cluster(), "takeover": READY}
+    operator.nodes.answers["hadb_facts"] = [{"db1": SILENT, "db2": known}, both(known), both({"unfit": []})]
+    assert operator.runner.switchover()["result"] == "db2 has the database"
+    asked = {name: nodes for name, nodes, _ in operator.nodes.asked}
+    assert (asked["dbinstance.drain"], asked["pacemaker.move"]) == (["db1"], ["db1"])
+
+
+def test_a_node_that_the_cluster_has_lost_is_not_waited_for(operator: Operator) -> None:
+    alone = cluster()
+    alone["nodes"]["db2"]["online"] = False
+    operator.nodes.answers["hadb_facts"] = {"db1": {"cluster": alone, "takeover": BANNED}, "db2": SILENT}
+    assert "nothing was moved" in operator.runner.switchover()["error"]
+    assert operator.nodes.questions == ["hadb.facts"]
+
+
 WAITS = {"max_connections": {"file": "500", "in_force": "4096"}}
 STATIC = {"performance_schema": {"file": "ON", "in_force": "OFF"}}
 
