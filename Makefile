@@ -103,9 +103,10 @@ orchestration-old: $(OLD)/.ready
 
 tool: setup ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
 	mkdir -p build
-	$(VENV)/bin/pytest -q -n 4 --dist loadgroup test/tool $(if $(OF_TOOL),-m '$(OF_TOOL)') --junit-xml=build/tool.xml
+	$(VENV)/bin/pytest -q -n 4 --dist loadgroup test/tool -m '$(or $(OF_TOOL),not timed)' --junit-xml=build/tool.xml
+	$(if $(OF_TOOL),,$(MAKE) -o setup timed)
 
-# They mostly wait, so four run at a time.
+# They mostly wait, so four run at a time. Those of one file build on each other, and stay with one worker.
 timed: setup
 	mkdir -p build
 	$(VENV)/bin/pytest -q -n 4 --dist loadfile test/tool -m timed --junit-xml=build/timed.xml
