@@ -25,8 +25,8 @@ def test_the_monitor_of_the_filesystem_tells_the_truth(tmp_path: Path, release, 
         (tmp_path / name).symlink_to("/bin/true")
     environment = {
         "PATH": f"{tmp_path}:{os.environ['PATH']}", "HADB_LIB": str(common), "HADB_MOUNTS": f"{tmp_path}/mounts",
-        "HADB_AGENT_STATE": str(tmp_path), "OCF_RESKEY_CRM_meta_timeout": "20000", "OCF_RESKEY_device": "/dev/db-vg/db-vol",
-        "OCF_RESKEY_directory": str(tmp_path), "OCF_RESKEY_fstype": "ext4",
+        "HADB_AGENT_STATE": str(tmp_path), "OCF_RESKEY_CRM_meta_timeout": "20000",
+        "OCF_RESKEY_device": "/dev/db-vg/db-vol", "OCF_RESKEY_directory": str(tmp_path), "OCF_RESKEY_fstype": "ext4",
     }  # fmt: skip
     argv = ["sh", agents / "filesystem", "monitor"]
     done = subprocess.run(argv, env=environment, capture_output=True, text=True, timeout=60)
