@@ -1,9 +1,10 @@
 # What: hadb's own resource agents (ocf:hadb:*) and what all agents have in common, whichever set the cluster is configured with: the
 # cluster can then be changed over to them. Scope: node. Safe to run again at any time; the next action uses new ones.
+# Each release has a folder for the common part: an agent that is not yet replaced goes on reading its own.
 {% for name in ("agent", "fence", "reservation") %}
 hadb common part of the agents is installed, {{ name }}:
   file.managed:
-    - name: /usr/lib/hadb/{{ name }}.sh
+    - name: /usr/lib/hadb/1.0.0/{{ name }}.sh
     - source: salt://hadb/files/agents/{{ name }}.sh
     - user: root
     - group: root

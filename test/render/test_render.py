@@ -129,7 +129,7 @@ def test_every_agent_is_installed_where_pacemaker_looks(minion):
     }
     assert len(expected) == 4
     for path in ROOT.glob("hadb/files/agents/*.sh"):
-        expected[f"/usr/lib/hadb/{path.name}"] = (f"hadb/files/agents/{path.name}", "0644", "root")
+        expected[f"/usr/lib/hadb/{VERSION}/{path.name}"] = (f"hadb/files/agents/{path.name}", "0644", "root")
     for name in ("certificate", "reservation-watch"):
         expected[f"/usr/lib/hadb/{name}"] = (f"hadb/files/{name}", "0755", "root")
     expected["/usr/sbin/fence_hadb_reservation"] = ("hadb/files/fence_hadb_reservation", "0755", "root")
@@ -139,7 +139,11 @@ def test_every_agent_is_installed_where_pacemaker_looks(minion):
 
 def test_the_node_states_install_the_agents(minion):
     states = {one["name"] for one in minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", "hadb")}
-    assert {"/usr/lib/ocf/resource.d/hadb/server", "/usr/lib/hadb/agent.sh", "/usr/sbin/fence_hadb"} <= states
+    assert {
+        "/usr/lib/ocf/resource.d/hadb/server",
+        f"/usr/lib/hadb/{VERSION}/agent.sh",
+        "/usr/sbin/fence_hadb",
+    } <= states
 
 
 def test_everything_that_is_installed_is_taken_away_again(minion):

@@ -3,7 +3,6 @@
 # An agent sets $required (names of parameters), defines start, stop, monitor, validate and meta_data, and ends in
 # `dispatch "$@"`. A fork costs milliseconds during a failover, so what can be read with the shell's own `read` and
 # `test` is read that way: /proc, /sys, never a helper program. Nothing is logged when all is well.
-# While a release is installed or taken back, the agents of one run with this file of the other: new arguments and variables are optional.
 set -u
 OCF_SUCCESS=0
 OCF_ERR_GENERIC=1
@@ -148,7 +147,7 @@ END
 # shut_down FLAGS DIRECTORY TYPE: whether the kernel has given up a filesystem that is mounted with these flags after an error; since
 # Linux 6.15 they say so beside a rw that lies, before it made it ro. XFS only fails each look.
 shut_down() {
-    [ "${3-}" != xfs ] || [ -e "$2/." ] || return 0
+    [ "$3" != xfs ] || [ -e "$2/." ] || return 0
     case ",$1," in *,emergency_ro,* | *,shutdown,*) ;; *) false ;; esac
 }
 

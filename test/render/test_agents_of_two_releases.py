@@ -1,0 +1,47 @@
+"""Files are replaced one by one while Pacemaker's monitors go on: no agent may meet the common part of another release."""
+
+import re
+from pathlib import Path
+
+import pytest
+from scenario.formula import released
+
+from documents import load
+from hadb_core import VERSION
+
+SOURCED = re.compile(r'\. "\$\{HADB_LIB:-([^}]+)\}(/\w+\.sh)"')
+
+
+def sourced(file: Path) -> set[str]:
+    return {folder + name for folder, name in SOURCED.findall(file.read_text())}
+
+
+def common_parts(formula: Path) -> set[str]:
+    return {part for file in (formula / "hadb/files").rglob("*") if file.is_file() for part in sourced(file)}
+
+
+def test_the_common_parts_are_in_a_folder_of_this_release():
+    assert {Path(part).parent.name for part in common_parts(released.CHECKOUT)} == {VERSION}
+
+
+@pytest.mark.parametrize("release", released.COMMITS)
+def test_no_release_replaces_what_the_agents_of_another_one_read(tmp_path, minion, release):
+    try:
+        theirs = common_parts(released.unpack(tmp_path, release))
+    except released.NotThereError as error:
+        pytest.skip(str(error))
+    touched = {one["name"] for one in minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", "hadb")}
+    assert len(theirs) == 3
+    assert not theirs & (touched | common_parts(released.CHECKOUT))
+
+
+@pytest.mark.parametrize(("sls", "readers"), [("hadb.fencing.agent", 7), ("hadb.pacemaker.fitness", 6)])
+def test_what_a_file_reads_is_installed_before_it(minion, sls, readers):
+    states = minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", sls)
+    there, reads = set(), []
+    for one in sorted((one for one in states if "source" in one), key=lambda one: one["order"]):
+        if parts := sourced(released.CHECKOUT / one["source"].removeprefix("salt://")):
+            reads.append(one["name"])
+            assert parts <= there, one["name"]
+        there.add(one["name"])
+    assert len(reads) == readers
