@@ -16,7 +16,7 @@ from hadb_core import notices, resources
 from hadb_core.effects import turn
 from hadb_core.effects.outage import Outage
 from hadb_core.errors import HadbError, Refused
-from hadb_core.findings import MINION, is_error
+from hadb_core.findings import MINION, is_error, no_answer
 from hadb_core.orch import remote
 from hadb_core.pillar import document as documents
 
@@ -77,7 +77,8 @@ class Pair:
         facts: dict[str, Any] = self._master["hadb_master.facts"](topics, quick=True)
         for known in filter(self._is_member, facts.values()):
             for node, state in known["cluster"]["nodes"].items():
-                if MINION in facts.get(node, ()) and state["online"] and not state["unclean"]:
+                silent = facts.get(node, {}).get(MINION, {}).get("error") == no_answer(node).found
+                if silent and state["online"] and not state["unclean"]:
                     say(
                         f"{node} is in the cluster, but its Salt minion has not answered. Asking it again ..."
                     )

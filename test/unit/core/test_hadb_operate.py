@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from facts import READY, cluster
-from fake_master import SILENT, FakeMaster, both
+from fake_master import GOOD, SILENT, FakeMaster, both
 
 import hadb_pair
 import hadb_salt
@@ -314,6 +314,18 @@ def test_a_node_that_the_cluster_has_lost_is_not_waited_for(operator: Operator) 
     operator.nodes.answers["hadb_facts"] = {"db1": {"cluster": alone, "takeover": BANNED}, "db2": SILENT}
     assert "nothing was moved" in operator.runner.switchover()["error"]
     assert operator.nodes.questions == ["hadb.facts"]
+
+
+def test_a_minion_that_has_answered_with_an_error_is_not_said_to_be_silent(
+    operator: Operator, capsys: pytest.CaptureFixture[str]
+) -> None:
+    failed = {"ret": "OSError: No space left on device", "retcode": 1}
+    operator.nodes.answers |= {
+        "hadb_facts": {"db1": {"cluster": cluster(), "takeover": BANNED}, "db2": failed},
+        "hadb_version": both(GOOD),
+    }
+    assert "nothing was moved" in operator.runner.switchover()["error"]
+    assert "has not answered" not in capsys.readouterr().err
 
 
 WAITS = {"max_connections": {"file": "500", "in_force": "4096"}}
