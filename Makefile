@@ -18,7 +18,7 @@ COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
 .DEFAULT_GOAL := help
 .PHONY: help setup demo test check lint unit unit-new unit-old harness orchestration orchestration-new orchestration-old tool scenario host
-.PHONY: before-the-lab beside-tool beside-unit with-deadlines timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
+.PHONY: before-the-lab beside-tool beside-unit with-deadlines untimed timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -32,7 +32,7 @@ demo: host ## two blank nodes become a fenced database, watched live; leaves the
 test: host ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
 	@$(MAKE) --output-sync=target --jobs=2 step-images before-the-lab
-	@$(MAKE) --jobs=2 'OF_TOOL=not timed' step-scenario beside-tool
+	@$(MAKE) --jobs=2 UNTIMED_ONLY=1 step-scenario beside-tool
 	@$(MAKE) --jobs=2 with-deadlines beside-unit
 	@$(PY) test/summary.py
 
@@ -102,9 +102,12 @@ orchestration-old: $(OLD)/.ready
 	$(OLD)/bin/pytest -q test/orchestration $(if $(OF_OLD),-k '$(OF_OLD)') --junit-xml=build/orchestration-3006.xml
 
 tool: setup ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
+	$(MAKE) --keep-going --jobs=1 -o setup untimed $(if $(UNTIMED_ONLY),,timed)
+
+# Each stands alone, and goes to the worker that is free.
+untimed: setup
 	mkdir -p build
-	$(VENV)/bin/pytest -q -n 4 --dist loadgroup test/tool -m '$(or $(OF_TOOL),not timed)' --junit-xml=build/tool.xml
-	$(if $(OF_TOOL),,$(MAKE) -o setup timed)
+	$(VENV)/bin/pytest -q -n 4 --dist load --maxschedchunk 1 test/tool -m 'not timed' --junit-xml=build/tool.xml
 
 # They mostly wait, so four run at a time. Those of one file build on each other, and stay with one worker.
 timed: setup

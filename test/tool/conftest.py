@@ -30,9 +30,6 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker("timed")
     if hasattr(item, "callspec") and "sid" in item.callspec.params.values():
         item.add_marker(_LATER)
-    # A file stays with one worker, for what its tests share. Those of backups share nothing, and take longest.
-    if item.path.name != "test_backup.py":
-        item.add_marker(pytest.mark.xdist_group(item.path.stem))
 
 
 @pytest.fixture(scope="session")
