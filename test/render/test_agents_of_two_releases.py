@@ -1,4 +1,4 @@
-"""Files are replaced one by one while Pacemaker's monitors go on: no agent may meet the common part of another release."""
+"""Files are replaced one by one while the monitors go on: no agent may meet another release's common part."""
 
 import re
 from pathlib import Path
