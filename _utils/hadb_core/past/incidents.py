@@ -49,10 +49,12 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     lines = [line for line in _unwanted(every, events) if line not in alive]
     lines = list(_news(lines, events))
     events = {line: events[line] for line in lines if line in events}
-    known = {line: sign for line in lines if (sign := signs.read(line))}
     begins = {line.node: line.at for line in every if (line.speaker, line.text) == signs.BEGINS}
     away = outages.outages(events.values(), begins)
-    groups = _groups([line for line in lines if line in known or line in events], away)
+    first = _first_boots(events, begins)
+    known = {line: sign for line in lines if line not in first and (sign := signs.read(line))}
+    idle = {line for line in first if all(one.at != line.at for one in away)}
+    groups = _groups([line for line in lines if line in known or (line in events and line not in idle)], away)
     return [
         _incident(
             group,
@@ -161,6 +163,15 @@ def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]
         elif what in (outages.LOST, outages.FENCED):
             gone.add(events[one].node)
         yield one
+
+
+def _first_boots(events: Mapping[Said, Event], begins: Mapping[str, float]) -> set[Said]:
+    """Return the boots with which a journal begins: how that node had ended is unknown, and a new one never has."""
+    return {
+        line
+        for line, event in events.items()
+        if event.what == outages.BOOTED and abs(line.at - begins.get(line.node, math.inf)) <= outages.SAME
+    }
 
 
 def _groups(said: Sequence[Said], away: Sequence[Outage]) -> list[list[Said]]:

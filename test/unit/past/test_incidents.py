@@ -11,7 +11,7 @@ from inline_snapshot import snapshot
 
 from hadb_core.past import picture
 from hadb_core.past.incidents import Incident, incidents, journal, line
-from hadb_core.past.signs import Said, read
+from hadb_core.past.signs import BEGINS, Said, read
 
 FROZEN = Path(__file__).resolve().parents[1] / "scenario/fixtures/frozen"
 
@@ -171,6 +171,14 @@ def test_the_start_of_a_node_that_was_fenced_is_no_new_incident() -> None:
     ]
     crashed = "db2 had crashed or lost its power: it started without having been shut down"
     assert [told(one) for one in incidents([Said(300.0, "db2", "kernel", boot)])] == [crashed]
+
+
+def test_the_boot_with_which_a_journal_begins_is_no_crash() -> None:
+    boot = "Linux version 6.12.57 (debian-kernel@lists.debian.org)"
+    new = [Said(10.0, "db1", *BEGINS), Said(10.2, "db1", "kernel", boot)]
+    assert incidents(new) == []
+    (second,) = incidents([*new, Said(600.0, "db1", "kernel", boot)])
+    assert (second.at, "had crashed" in second.cause) == (600.0, True)
 
 
 def test_of_a_node_that_was_shut_down_only_the_next_start_is_expected() -> None:
