@@ -12,10 +12,12 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from hadb_core import VERSION
+
 _FILES = Path(__file__).resolve().parents[2] / "hadb/files"
 # Where hadb.pacemaker.agents and hadb.fencing.agent install them; a test of the SLS files holds them to that.
 _AGENTS = {
-    **{f"usr/lib/hadb/{name}.sh": f"agents/{name}.sh" for name in ("agent", "fence")},
+    **{f"usr/lib/hadb/{VERSION}/{name}.sh": f"agents/{name}.sh" for name in ("agent", "fence")},
     "usr/sbin/fence_hadb": "fence_hadb",
     **{f"usr/lib/ocf/resource.d/hadb/{name}": f"agents/{name}" for name in ("lvm", "filesystem", "address", "server")},
 }
