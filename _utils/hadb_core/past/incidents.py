@@ -104,7 +104,15 @@ def _incident(
         default=None,
     )
     fenced = sorted({event.node for event in events if event.what == outages.FENCED})
-    return Incident(start, first.cause if first else "the journals do not say why", ended, fenced, said)
+    cause = first.cause if first else _without_a_cause(events, ended)
+    return Incident(start, cause, ended, fenced, said)
+
+
+def _without_a_cause(events: Sequence[Event], away: Sequence[Outage]) -> str:
+    """Return what is to be said where no line tells a cause: a start alone, as that of a new cluster, is no failure."""
+    if not away and {event.what for event in events} == {outages.STARTED}:
+        return f"the database was started on {events[-1].node}"
+    return "the journals do not say why"
 
 
 def _causes(found: Sequence[Sign], sources: Collection[str]) -> Sequence[Sign]:

@@ -125,7 +125,7 @@ def test_what_has_no_cause_of_its_own_follows_from_what_was_before() -> None:
     boot = Said(10.0, "db1", "kernel", "Linux version 6.12.57 (debian-kernel@lists.debian.org)")
     started = " notice: Result of start operation for db-server on db1: OK"
     crashed = "db1 had crashed or lost its power: it started without having been shut down"
-    for seconds, causes in ((60, [crashed]), (600, [crashed, "the journals do not say why"])):
+    for seconds, causes in ((60, [crashed]), (600, [crashed, "the database was started on db1"])):
         known = incidents([boot, Said(10.0 + seconds, "db1", "pacemaker-controld", started)])
         assert [told(one) for one in known] == causes
 
@@ -179,6 +179,18 @@ def test_the_boot_with_which_a_journal_begins_is_no_crash() -> None:
     assert incidents(new) == []
     (second,) = incidents([*new, Said(600.0, "db1", "kernel", boot)])
     assert (second.at, "had crashed" in second.cause) == (600.0, True)
+
+
+def test_the_first_start_of_a_database_is_no_failure() -> None:
+    started = " notice: Result of start operation for db-server on {}: OK"
+    new = [
+        Said(10.0, "db1", *BEGINS),
+        Said(10.2, "db1", "kernel", "Linux version 6.12.57 (debian-kernel@lists.debian.org)"),
+        Said(300.0, "db1", "pacemaker-controld", started.format("db1")),
+    ]
+    assert [(told(one), one.counts) for one in incidents(new)] == [("the database was started on db1", False)]
+    elsewhere = Said(900.0, "db2", "pacemaker-controld", started.format("db2"))
+    assert told(incidents([*new, elsewhere])[-1]) == "db1 -> db2: the journals do not say why"
 
 
 def test_of_a_node_that_was_shut_down_only_the_next_start_is_expected() -> None:
