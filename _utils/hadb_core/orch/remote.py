@@ -18,6 +18,8 @@ _TIMES, _LEAST = 2, 4.0
 _LEAST_ALONE = 15.0
 # How Salt's tracebacks name hadb's own errors.
 _OURS = re.compile(r"\bhadb_core\.[a-z_.]+(?=[A-Z]\w+(?:: |$))")
+# What Salt answers for a function that the minion does not have.
+_MISSING = re.compile(r"'(\w+\.\w+)' is not available\.")
 
 
 class Read(NamedTuple):
@@ -80,6 +82,11 @@ def explained(node: str, minion: str, why: str, accepted: Collection[str]) -> di
     accepted
         The minions whose keys the master has accepted; nothing when that could not be found out.
     """
+    if missing := _MISSING.fullmatch(why):
+        return {
+            "error": f"it has no function {missing[1]}: hadb's modules there are missing or old",
+            "remedy": "`salt-run hadb.check` syncs them; if that does not help, the minion's log says why",
+        }
     if why != SILENT:
         return {"error": why, "remedy": ""}
     if accepted and minion not in accepted:

@@ -31,6 +31,16 @@ def test_what_one_node_cannot_tell_is_no_matter_of_the_other():
     )
 
 
+def test_a_node_without_the_modules_is_told_with_how_it_gets_them():
+    assert FakeMaster(hadb_facts={"db1": "a", "db2": MISSING}).module.ask("hadb.facts")["failed"] == {
+        "db2": {
+            "error": "it has no function hadb.facts: hadb's modules there are missing or old",
+            "remedy": "`salt-run hadb.check` syncs them; if that does not help, the minion's log says why",
+            "silent": False,
+        }
+    }
+
+
 def test_silence_is_told_with_its_likeliest_cause():
     master = FakeMaster(test_ping=both(SILENT))
     assert master.module.ask("test.ping")["failed"] == snapshot(
