@@ -10,7 +10,7 @@ SALT ?= 3008.3
 HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 # Of the tests with a Salt master `make test` runs OLDER with the older Salt, leaves LATER out, and runs the rest with the newer Salt.
 # `make faults` runs all with both.
-OLDER = every_step or a_clone
+OLDER = every_step or a_clone or a_proof_that_fails
 LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula
 # What `make faults` plays in one lab, in this order.
 PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters
@@ -41,8 +41,7 @@ step-%:
 
 before-the-lab:
 	$(MAKE) --jobs=2 $(VENV)/.ready $(OLD)/.ready
-	@$(MAKE) step-lint
-	@$(MAKE) --jobs=2 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-orchestration-old
+	@$(MAKE) --jobs=2 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-lint step-orchestration-old
 
 beside-tool:
 	@test/beside $(MAKE) step-tool

@@ -31,10 +31,14 @@ def test_pillar_example_renders_too(minion, sls):
 
 def test_how_a_site_wants_jinja_to_treat_blanks_changes_nothing(minion):
     pillar = load("docs/examples/backup.sls")
-    usual = {sls: minion(pillar).cmd("state.show_low_sls", sls) for sls in SLS}
+    usual, included = {}, set()
+    for sls in SLS:
+        if sls not in included:
+            usual[sls] = minion(pillar).cmd("state.show_low_sls", sls)
+            included |= {state["__sls__"] for state in usual[sls]}
     tight = {"trim_blocks": True, "lstrip_blocks": True}
     site = minion(pillar, jinja_env=tight, jinja_sls_env=tight)
-    assert {sls: site.cmd("state.show_low_sls", sls) for sls in SLS} == usual
+    assert {sls: site.cmd("state.show_low_sls", sls) for sls in usual} == usual
 
 
 def test_the_package_has_its_way_with_the_server_s_directories_first(minion):

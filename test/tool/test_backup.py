@@ -14,7 +14,8 @@ from chroots import AFFORDED, EVERYWHERE, SERVERS
 from database_chroot import Failed
 from scenario.wait import until
 
-every_server = pytest.mark.parametrize("site", sorted(SERVERS), indirect=True)
+# The other tests restore with the newer MariaDB, so `make test` gives this one the older.
+every_server = pytest.mark.parametrize("site", sorted(SERVERS) if EVERYWHERE else ["bookworm"], indirect=True)
 any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
 mariadb = pytest.mark.parametrize(
     "site", [one for one in AFFORDED if SERVERS[one] == "mariadb"], indirect=True
