@@ -4,8 +4,13 @@ from __future__ import annotations
 
 import importlib.machinery
 import importlib.util
+import signal
+import socket
+import subprocess
+import sys
 import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -136,7 +141,7 @@ def test_it_runs_until_the_record_names_another_and_resets_the_node_that_lost_it
     monkeypatch.setattr(watching, "paths_of", lambda volume: {"sda"})
     monkeypatch.setattr(watching.Watch, "__init__", _answering(watching, lambda path: holder[0]))
 
-    def reset(why: str) -> None:
+    def reset(why: str, state: str) -> None:
         ended.append(why)
         record.write_text("1\n")
 
@@ -162,9 +167,75 @@ def test_a_reset_pulls_the_kernels_trigger_and_where_there_is_none_asks_for_a_re
     ran: list[list[str]] = []
     monkeypatch.setattr(watching.os, "execvp", lambda program, words: ran.append(words))
     monkeypatch.setattr(watching, "write", _writes(tmp_path))
-    watching.reset("it is lost", str(tmp_path / "sysrq"))
+    watching.reset("it is lost", str(tmp_path), str(tmp_path / "sysrq"))
     assert (tmp_path / "sysrq").read_text() == "b" and "it is lost: resetting" in (tmp_path / "kmsg").read_text()
     assert ran == [["reboot", "-ff"]]
+
+
+# Accepts one client, leaves the next in the kernel's queue, and greets neither.
+MUTE_SERVER = """import signal, socket
+listener = socket.create_server(("127.0.0.1", 0))
+print(listener.getsockname()[1], flush=True)
+accepted = listener.accept()
+print("accepted", flush=True)
+signal.pause()"""
+
+
+@pytest.fixture
+def waiting() -> Iterator[tuple[int, list[socket.socket]]]:
+    """The number of a server that stands still, and two clients that wait for it."""
+    with subprocess.Popen([sys.executable, "-c", MUTE_SERVER], stdout=subprocess.PIPE, text=True) as server:
+        try:
+            address = "127.0.0.1", int(server.stdout.readline())
+            with socket.create_connection(address, 20) as accepted, socket.create_connection(address, 20) as queued:
+                server.stdout.readline()
+                server.send_signal(signal.SIGSTOP)
+                yield server.pid, [accepted, queued]
+        finally:
+            server.kill()
+
+
+@pytest.fixture
+def harmless(watching: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
+    monkeypatch.setattr(watching.os, "execvp", lambda program, words: None)
+    monkeypatch.setattr(watching, "write", _writes(tmp_path))
+    monkeypatch.setattr(watching, "FAREWELL", 20)
+    return watching
+
+
+def test_before_a_reset_the_servers_clients_are_reset_and_new_ones_refused(harmless: ModuleType, waiting: Any, tmp_path: Path) -> None:
+    server, clients = waiting
+    address = clients[0].getpeername()
+    (tmp_path / "damaged.pid").write_text("")
+    (tmp_path / "db-server.pid").write_text(f"{server}\n")
+    harmless.reset("it is lost", str(tmp_path))
+    for client in clients:
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(address, 20)
+    assert (tmp_path / "sysrq-trigger").read_text() == "b"
+
+
+def test_clients_of_another_process_are_left_alone(harmless: ModuleType, waiting: Any, tmp_path: Path) -> None:
+    server, clients = waiting
+    (tmp_path / "db-lvm.watcher").write_text(f"{server}\n")
+    harmless.reset("it is lost", str(tmp_path))
+    for client in clients:
+        client.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            client.recv(1)
+
+
+def test_a_reset_does_not_wait_for_connections_that_cannot_be_reached(
+    harmless: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    free, ended = threading.Event(), []
+    monkeypatch.setattr(harmless, "FAREWELL", 0.01)
+    monkeypatch.setattr(harmless, "send_clients_away", lambda state: ended.append(free.wait(20)))
+    harmless.reset("it is lost", str(tmp_path))
+    assert (tmp_path / "sysrq-trigger").read_text() == "b" and not ended
+    free.set()
 
 
 def _writes(place: Path) -> Any:
