@@ -203,7 +203,9 @@ def harmless(watching: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPat
     return watching
 
 
-def test_before_a_reset_the_servers_clients_are_reset_and_new_ones_refused(harmless: ModuleType, waiting: Any, tmp_path: Path) -> None:
+def test_before_a_reset_the_servers_clients_are_reset_and_new_ones_refused(
+    harmless: ModuleType, waiting: Any, tmp_path: Path
+) -> None:
     server, clients = waiting
     address = clients[0].getpeername()
     (tmp_path / "damaged.pid").write_text("")
