@@ -17,7 +17,8 @@ def sourced(file: Path) -> set[str]:
 
 
 def common_parts(formula: Path) -> set[str]:
-    return {part for file in (formula / "hadb/files").rglob("*") if file.is_file() for part in sourced(file)}
+    files = [file for file in (formula / "hadb/files").rglob("*") if file.is_file() and file.suffix != ".pyc"]
+    return {part for file in files for part in sourced(file)}
 
 
 def test_the_common_parts_are_in_a_folder_of_this_release():
