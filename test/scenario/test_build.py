@@ -102,6 +102,12 @@ def test_second_apply_changes_nothing(converged: Lab, words: list[str]) -> None:
     assert done.returncode == 0
 
 
+def test_the_kernel_gives_pacemaker_more_processor_time_than_the_monitoring(converged: Lab) -> None:
+    files = " ".join(f"/sys/fs/cgroup/system.slice/{unit}.service/cpu.weight" for unit in ("pacemaker", "salt-minion"))
+    for node in converged.nodes:
+        assert converged.ask(node, f"cat {files}").stdout.split() == ["400", "100"], node
+
+
 def _fingerprint(lab: Lab) -> dict[str, object]:
     nodes = {name: digest.node(lab, name) for name in lab.nodes}
     return {**nodes, **{path.stem: digest.lun(lab, path.stem) for path in sorted(lab.run.lun("x").parent.glob("*.img"))}}
