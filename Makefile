@@ -11,14 +11,18 @@ HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 # Of the tests with a Salt master `make test` runs OLDER with the older Salt, leaves LATER out, and runs the rest with the newer Salt.
 # `make faults` runs all with both.
 OLDER = every_step or a_clone or a_proof_that_fails
-LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula
+LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula or $(ALSO_IN_THE_LAB)
+ALSO_IN_THE_LAB = a_step_that_fails or a_preflight_finding
 # What `make faults` plays in one lab, in this order.
 PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters
 COVERAGE = --cov --cov-report=term:skip-covered --cov-fail-under=95
 
+# The tests start Python again and again.
+unexport PYTHONDONTWRITEBYTECODE
+
 .DEFAULT_GOAL := help
 .PHONY: help setup demo test check lint unit unit-new unit-old harness orchestration orchestration-new orchestration-old tool scenario host
-.PHONY: before-the-lab beside-tool beside-unit with-deadlines untimed timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
+.PHONY: before-the-lab beside-the-lab beside-timed with-deadlines untimed timed expected faults faults-played tool-everywhere upgrade upgrade-older sites chaos controls reliability bench pairs performance mutants docs down clean images
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -28,12 +32,12 @@ demo: host ## two blank nodes become a fenced database, watched live; leaves the
 
 # Each step goes on whatever became of the others; test/summary.py says how each ended, and ends red if one did. Salt's own tests miss
 # answers beside a lab, so they come first, while its images are built. Tests without deadlines take the processor time that
-# others leave: those of tools while the lab builds the cluster (the faults wait for them to end), unit tests while the timed ones wait.
+# others leave: the lab, until it comes to the faults with tight budgets, which wait for them to end; and the timed tests.
 test: host ## what CI runs, from lint to the first faults in the lab
 	rm -rf build/steps build/*.xml
 	@$(MAKE) --output-sync=target --jobs=2 step-images before-the-lab
-	@$(MAKE) --jobs=2 UNTIMED_ONLY=1 step-scenario beside-tool
-	@$(MAKE) --jobs=2 with-deadlines beside-unit
+	@$(MAKE) --jobs=2 UNTIMED_ONLY=1 step-scenario beside-the-lab
+	@$(MAKE) --jobs=2 with-deadlines beside-timed
 	@$(PY) test/summary.py
 
 step-%:
@@ -43,15 +47,15 @@ before-the-lab:
 	$(MAKE) --jobs=2 $(VENV)/.ready $(OLD)/.ready
 	@$(MAKE) --jobs=2 'OF_OLD=$(OLDER)' 'OF_NEW=not ($(OLDER) or $(LATER))' step-orchestration-new step-lint step-orchestration-old
 
-beside-tool:
-	@test/beside $(MAKE) step-tool
+# Coverage takes as much of the processor as the tests themselves: `make unit` has it.
+beside-the-lab:
+	@test/beside $(MAKE) --jobs=1 COVERAGE= step-tool step-unit-new
 
 with-deadlines:
 	@$(MAKE) --jobs=1 step-timed step-harness
 
-# Coverage takes as much of the processor as the tests themselves: `make unit` has it.
-beside-unit:
-	@test/beside $(MAKE) --output-sync=target --jobs=2 COVERAGE= step-unit-old step-unit-new
+beside-timed:
+	@test/beside $(MAKE) --output-sync=target step-unit-old
 
 images: host
 	$(LAB) images --distro $(DISTRO) --salt $(SALT)

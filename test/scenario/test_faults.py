@@ -13,15 +13,19 @@ from scenario.faults import scenarios
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
-from scenario.scenario import Scenario, play
+from scenario.scenario import FAILOVER, Scenario, play
 from scenario.session import Session
 
-SCENARIOS = scenarios.ALL if scenarios.EVERYTHING else scenarios.FIRST
+
+def needs_both_cores(scenario: Scenario) -> bool:
+    """What `make test` runs beside the lab lengthens outages even at idle priority; a failover's budget has room for that."""
+    return scenario.budget < FAILOVER
 
 
-@pytest.fixture(scope="module", autouse=True)
-def alone() -> None:
-    """Wait for what `make test` runs beside the lab: even at idle priority it lengthens outages."""
+SCENARIOS = scenarios.ALL if scenarios.EVERYTHING else sorted(scenarios.FIRST, key=needs_both_cores)
+
+
+def wait_until_alone() -> None:
     results.BUILD.mkdir(parents=True, exist_ok=True)
     with (results.BUILD.parent / "beside.lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -31,6 +35,8 @@ def alone() -> None:
 def test_invariants_hold(
     scenario: Scenario, converged: Lab, session: Session, record: Callable[[Result], None]
 ) -> None:
+    if needs_both_cores(scenario):
+        wait_until_alone()
     # Until the verdict is known: whatever ends this test, the next one starts from the snapshot.
     session.touched()
     ask = partial(causes.ask, converged, scenario.name) if scenarios.EVERYTHING else None
