@@ -11,7 +11,7 @@ HARNESS = test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 # Of the tests with a Salt master `make test` runs OLDER with the older Salt, leaves LATER out, and runs the rest with the newer Salt.
 # `make faults` runs all with both.
 OLDER = every_step or a_clone or a_proof_that_fails
-LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula or $(ALSO_IN_THE_LAB)
+LATER = gitfs or another_environment or corosync_key or minion_that_is_down or two_runs or newer_formula or for_one_run or $(ALSO_IN_THE_LAB)
 ALSO_IN_THE_LAB = a_step_that_fails or a_preflight_finding
 # What `make faults` plays in one lab, in this order.
 PLAYED = discover security build faults why devices functions predictions nova backup reactor monitoring package growth kitchen clusters

@@ -13,13 +13,13 @@ from scenario.faults import scenarios
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
-from scenario.scenario import FAILOVER, Scenario, play
+from scenario.scenario import FAILOVER, NO_OUTAGE, Scenario, play
 from scenario.session import Session
 
 
 def needs_both_cores(scenario: Scenario) -> bool:
-    """What `make test` runs beside the lab lengthens outages even at idle priority; a failover's budget has room for that."""
-    return scenario.budget < FAILOVER
+    """What `make test` runs beside the lab lengthens outages even at idle priority. The two usual budgets have room for that."""
+    return NO_OUTAGE < scenario.budget < FAILOVER
 
 
 SCENARIOS = scenarios.ALL if scenarios.EVERYTHING else sorted(scenarios.FIRST, key=needs_both_cores)
