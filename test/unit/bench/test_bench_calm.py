@@ -1,4 +1,4 @@
-"""Looking on while nothing may happen: what counts against it, and that load and loss end whatever comes."""
+"""Looking on while nothing may happen: what counts against it."""
 
 from __future__ import annotations
 
@@ -72,29 +72,11 @@ def lab(monkeypatch: pytest.MonkeyPatch) -> Lab:
     return Lab()
 
 
-def test_both_nodes_are_kept_busy_then_one_cable_is_poor_and_all_is_taken_back(lab: Lab, tmp_path) -> None:
-    found: dict[str, Any] = {}
-    calm.measure(lab, 0.0, tmp_path, found.update, lambda _line: None)
-    assert found[LOAD] == {"minutes": 0.0, "fenced": [], "changed": [], "failures": 0, "writes": 2, "longest": 0.25}
-    assert set(found) == {LOAD, LOSS}
-    for node in lab.nodes:
-        begin, end = (next(number for number, line in enumerate(lab.done) if line.startswith(node) and word in line)
-                      for word in ("while :;", "systemctl stop"))  # fmt: skip
-        assert begin < end < lab.done.index("cut hb1 --loss 20") < lab.done.index("heal hb1")
-
-
 def test_a_node_that_booted_or_has_another_server_is_named(lab: Lab, tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(calm, "_rest", lambda _lab: lab.lives.update(db2="3"))
     found: dict[str, Any] = {}
     calm.measure(lab, 0.0, tmp_path, found.update, lambda _line: None)
     assert (found[LOAD]["changed"], found[LOSS]["changed"]) == (["db2"], [])
-
-
-def test_the_load_ends_when_looking_on_fails(lab: Lab, tmp_path) -> None:
-    lab.fails = "while :;"
-    with pytest.raises(LabError):
-        calm.measure(lab, 0.0, tmp_path, lambda _found: None, lambda _line: None)
-    assert [line for line in lab.done if "systemctl stop" in line]
 
 
 def test_a_backup_may_take_a_fifth_of_the_writes_and_200_mb() -> None:

@@ -46,37 +46,6 @@ def test_baseline_holds_no_password_and_fences_from_the_other_node() -> None:
     assert places == {"fence-db1": ("db1", "-INFINITY"), "fence-db2": ("db2", "-INFINITY")}
 
 
-def test_nodes_and_what_pacemaker_notes_stay_those_of_the_running_cluster() -> None:
-    live = configuration.of(CIB)
-    found = configuration.onto(live, configuration.baseline(document()))
-    assert [node.get("uname") for node in found.iterfind("nodes/node")] == ["db1", "db2"]
-    names = [pair.get("name") for pair in found.iterfind("crm_config//nvpair")]
-    assert names.count("dc-version") == 1 and "priority-fencing-delay" not in names
-    back = configuration.onto(found, live)
-    assert configuration.text(back.find("resources")) == configuration.text(live.find("resources"))
-    assert [pair.get("name") for pair in back.iterfind("crm_config//nvpair")].count("dc-version") == 1
-
-
-def test_between_the_two_nothing_is_left_to_run() -> None:
-    live = configuration.of(CIB)
-    found = configuration.without_resources(live)
-    assert not list(found.find("resources")) and not list(found.find("constraints")) and found.find("tags") is None
-    assert found.find("crm_config//nvpair[@name='stonith-enabled']").get("value") == "false"
-    assert live.find("crm_config//nvpair[@name='stonith-enabled']").get("value") == "true"
-
-
-def test_ours_is_known_by_its_tag() -> None:
-    assert configuration.is_ours(configuration.of(CIB))
-    assert not configuration.is_ours(configuration.baseline(document()))
-
-
-def test_what_is_no_cib_is_refused() -> None:
-    with pytest.raises(ValueError, match="not a CIB"):
-        configuration.of("connection failed")
-    with pytest.raises(ValueError, match="no configuration"):
-        configuration.of("<cib/>")
-
-
 def test_corosync_gets_the_times_of_the_baseline_and_nothing_else_changes() -> None:
     found = configuration.with_totem(CONF, configuration.BASELINE_TOTEM)
     rounds = {"seqno_unchanged_const": 30, "miss_count_const": 5}

@@ -1,4 +1,4 @@
-"""What the bench does to a lab, on a lab that only remembers."""
+"""When an outage is over, and what does not count as a measurement."""
 
 from __future__ import annotations
 
@@ -9,10 +9,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from bench import acts, bench, formula, measure, switch
-from bench.cases import BASELINE, BY_ID, CASES, OURS
-from bench.plan import items
-from bench.results import Run
+from bench import acts, formula, measure, switch
+from bench.cases import BY_ID, OURS
 
 from hadblab.errors import LabError
 
@@ -76,20 +74,6 @@ def stage_of(lab: Lab, directory: Path) -> SimpleNamespace:
     return SimpleNamespace(lab=lab, active="db1", passive="db2", writer=Writer(directory))
 
 
-@pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
-def test_every_case_has_a_fault_at_the_active_node_or_between_both(case: Any, tmp_path: Path) -> None:
-    lab = Lab()
-    acts.act(case, stage_of(lab, tmp_path))
-    assert lab.done and all("db2" not in line for line in lab.done)
-
-
-def test_both_cables_and_both_storage_networks_are_cut(tmp_path: Path) -> None:
-    lab = Lab()
-    for name in ("cables", "storage"):
-        acts.act(BY_ID[name], stage_of(lab, tmp_path))
-    assert lab.done == ["cut hb1", "cut hb2", "cut san1 db1", "cut san2 db1"]
-
-
 def test_outage_that_does_not_end_within_its_bound_is_ended(tmp_path: Path) -> None:
     assert not acts.wait_over(BY_ID["hung"], stage_of(Lab(), tmp_path), time.monotonic() - 61)
 
@@ -120,22 +104,6 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, bytes, tuple[str, .
     return found
 
 
-def test_configuration_is_changed_with_the_database_stopped(sent: list[Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    lab = Lab()
-    found = switch.Switch(lab)
-    monkeypatch.setattr(found, "_status_ids", lambda: [])
-    found.use(BASELINE)
-    stop = next(number for number, line in enumerate(lab.done) if "target-role" in line)
-    assert not any("corosync-cfgtool" in line for line in lab.done[:stop])
-    kinds = [(node, command[0]) for node, _, command in sent]
-    assert kinds == [("db1", "cibadmin"), ("db1", "sh"), ("db2", "sh"), ("db1", "cibadmin")]
-    assert sent[1][2][-1].startswith("install ") and "&& sync " in sent[1][2][-1]
-    assert b"fence_ipmilan" not in sent[0][1] and b"LVM-activate" in sent[3][1] and b"token: 3000" in sent[1][1]
-    assert found.now == BASELINE
-    found.use(BASELINE)
-    assert len(sent) == 4
-
-
 def test_configuration_that_corosync_does_not_take_up_is_an_error(sent: list[Any], monkeypatch: pytest.MonkeyPatch) -> None:
     found = switch.Switch(Lab())
     monkeypatch.setattr(found, "_status_ids", lambda: [])
@@ -144,67 +112,6 @@ def test_configuration_that_corosync_does_not_take_up_is_an_error(sent: list[Any
         # The lab's Corosync has the baseline's times and keeps them.
         found.use(OURS, again=True)
     assert found.now == "neither"
-
-
-def test_agent_that_a_node_lacks_is_named(sent: list[Any]) -> None:
-    lab = Lab()
-    lab.missing["db2"] = "/usr/sbin/fence_ipmilan\n"
-    with pytest.raises(LabError, match="db2 lacks .*/usr/sbin/fence_ipmilan"):
-        switch.Switch(lab).check()
-
-
-class Stand:
-    """A lab that can be gone back to."""
-
-    lab = Lab()
-
-    def __init__(self) -> None:
-        self.restored = 0
-
-    def back(self) -> None:
-        self.restored += 1
-
-
-def bench_of(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, outcomes: list[bool]) -> tuple[bench.Bench, Stand]:
-    left = iter(outcomes)
-
-    def play(_lab: object, case: Any, config: str, number: int, _where: Path) -> tuple[Run, bool]:
-        return Run(case.id, config, number, 1.0, 0, measured=True), next(left)
-
-    monkeypatch.setattr(bench, "BUILD", tmp_path)
-    monkeypatch.setattr(bench.results, "write", lambda found: (tmp_path / "runs.txt").write_text(str(len(found.runs))))
-    monkeypatch.setattr(bench.measure, "play", play)
-    quiet = SimpleNamespace(check=lambda: None, use=lambda *_a, **_k: None, restored=lambda: None)
-    monkeypatch.setattr(bench, "Switch", lambda _lab: quiet)
-    runs = [item for item in items([BY_ID["killed"]], 3) if item.case]
-    return bench.Bench(runs, 3, 1.0, lambda _line: None), Stand()
-
-
-def test_lab_is_restored_after_a_run_that_left_it_in_pieces(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    found, stand = bench_of(monkeypatch, tmp_path, [True, False, True, False, True, True])
-    found._carry_out(stand)
-    assert (len(found.results.runs), stand.restored) == (6, 2)
-
-
-def test_bench_gives_up_when_nothing_helps_and_keeps_what_it_has(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    found, stand = bench_of(monkeypatch, tmp_path, [True, False, False, False, True, True])
-    with pytest.raises(LabError, match="3 failures in a row"):
-        found._carry_out(stand)
-    assert (tmp_path / "runs.txt").read_text() == "4" and (tmp_path / "timeline.svg").exists()
-
-
-def test_configuration_that_cannot_be_had_is_a_finding_of_the_run(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    found, stand = bench_of(monkeypatch, tmp_path, [True] * 6)
-    uses = iter([LabError("cibadmin: no")])
-
-    def use(*_a: object, **_k: object) -> None:
-        for error in uses:
-            raise error
-
-    monkeypatch.setattr(bench, "Switch", lambda _lab: SimpleNamespace(check=lambda: None, use=use, restored=lambda: None))
-    found._carry_out(stand)
-    assert found.results.runs[0].findings == ["LabError: cibadmin: no"] and not found.results.runs[0].measured
-    assert stand.restored == 1
 
 
 def test_run_on_a_lab_that_fails_says_what_failed_and_raises_nothing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

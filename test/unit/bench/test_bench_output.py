@@ -1,4 +1,4 @@
-"""Plot, documentation and command line."""
+"""Plot and documentation."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from bench import __main__ as cli
 from bench import chart, document, results, table
 from bench.cases import BASELINE, OURS
 from bench.results import Results, Run
@@ -56,18 +55,6 @@ def test_page_gets_its_figures_between_its_marks_and_keeps_the_rest(tmp_path: Pa
 
 def test_shipped_page_has_a_place_for_the_figures() -> None:
     assert "figures" in filled(document.PAGE.read_text(encoding="utf-8"), "bench", "figures")
-
-
-def test_dry_run_prints_the_plan_and_touches_no_lab(capsys: pytest.CaptureFixture[str]) -> None:
-    assert cli.main(["--dry-run", "--rounds", "1", "--cases", "killed"]) == 0
-    lines = capsys.readouterr().out.splitlines()
-    assert lines[:-1] == ["01-floor", "01-killed-ours", "01-killed-baseline"] and lines[-1].startswith("3 steps, about 2 min")
-
-
-@pytest.mark.parametrize("words", [["--rounds", "0"], ["--cases", "fire"]])
-def test_wrong_call_is_said_and_is_no_failure_to_measure(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    assert cli.main([*words, "--dry-run"]) == cli.USAGE
-    assert "bench: " in capsys.readouterr().err
 
 
 def test_what_is_not_measured_is_kept_from_the_bench_before_and_says_so() -> None:

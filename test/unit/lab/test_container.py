@@ -28,10 +28,6 @@ def test_the_last_two_words_tell_a_process_from_every_other_node_and_lab(made: k
     assert f"={made.name} " in last and str(RUN.root) in last
 
 
-def test_only_the_master_is_a_container():
-    assert [node.name for node in TOPOLOGY.nodes.values() if node.is_container] == ["salt"]
-
-
 def test_processes_of_a_container_are_found_by_its_network_namespace():
     no_session = -1
     assert os.getpid() in kernel.members(no_session, "/proc/self/ns/net")

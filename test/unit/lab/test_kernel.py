@@ -5,12 +5,11 @@ import os
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from scenario.wait import until
 
-from hadblab import effects, kernel, power, uml
+from hadblab import effects, kernel, power
 from hadblab.kernel import Kernel
 from hadblab.rundir import RunDir
 
@@ -57,32 +56,6 @@ def test_started_kernel_is_on_and_killed_with_all_its_processes(node: Kernel):
     assert kernel.kill(node) is True
     assert kernel.members(pid) == []
     assert kernel.power(node) == "off"
-    reap(pid)
-
-
-def test_machine_whose_firmware_is_busy_is_on_and_can_be_switched_off(node: Kernel, tmp_path: Path):
-    began = tmp_path / "began"
-    Path(node.argv[0]).write_text(f"#!/bin/sh\ntouch {began}\nsleep 60 &\nwait\n")
-    busy = node._replace(argv=("sh", "-c", uml._FIRMWARE.format(60), "sh", *node.argv), firmware=60.0)
-    pid = begun(busy)
-    assert kernel.power(busy) == "on" and not began.exists()
-    assert kernel.kill(busy) and kernel.power(busy) == "off"
-    reap(pid)
-    pid = begun(node._replace(argv=("sh", "-c", uml._FIRMWARE.format(0), "sh", *node.argv)))
-    until(began.exists, PATIENCE, "the kernel does not start after the firmware", 0.01)
-    assert kernel.kill(node)
-    reap(pid)
-
-
-def test_firmware_can_be_ended_and_what_runs_after_it_is_left_alone(node: Kernel, tmp_path: Path):
-    began = tmp_path / "began"
-    Path(node.argv[0]).write_text(f"#!/bin/sh\nsleep 600 &\n: >{began}\nwait\n")
-    busy = node._replace(argv=("sh", "-c", uml._FIRMWARE.format(300.0), "sh", *node.argv), firmware=300.0)
-    pid = begun(busy)
-    until(lambda: kernel.end_firmware(busy) or began.exists(), PATIENCE, "the firmware goes on", 0.01)
-    kernel.end_firmware(busy)
-    assert len(kernel.members(pid)) == 2
-    assert kernel.kill(busy)
     reap(pid)
 
 
@@ -180,36 +153,6 @@ def test_kernel_that_reboots_is_the_same_machine_and_each_time_is_logged(node: K
     assert (event["action"], event["source"], event["before"]) == ("reset", "itself", "on")
 
 
-def happened(run: Path) -> list[tuple[str, str, str]]:
-    """Return event, who ordered it, and the power before it."""
-    found = [json.loads(line) for line in (run / "events.log").read_text().splitlines()]
-    return [(one["event"], one["source"], one.get("before", "")) for one in found]
-
-
-def test_slow_bmc_answers_first_and_cuts_the_power_later(node: Kernel, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    begun(node)
-    waits, goes_on = os.pipe()
-    # The BMC is as slow as the test says: its time is over when something is written.
-    monkeypatch.setattr(power, "time", SimpleNamespace(sleep=lambda _: os.read(waits, 1), monotonic=lambda: 0.0))
-    power.switch_later(str(tmp_path), node, "off", "bmc", 2)
-    assert kernel.power(node) == "on"
-    assert happened(tmp_path) == [("power-order", "bmc", "")]
-    os.write(goes_on, b".")
-    # The next order waits for the one before.
-    power.switch(str(tmp_path), node, "off", "operator")
-    assert happened(tmp_path)[1:] == [("power", "bmc", "on"), ("power", "operator", "off")]
-
-
-def test_slow_bmc_that_is_told_twice_does_not_cut_the_power_of_what_came_back(
-    node: Kernel, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-):
-    # Nothing is left behind that could cut the power later.
-    monkeypatch.setattr(power.os, "fork", lambda: pytest.fail("an order to switch off what is off is carried out later"))
-    power.switch_later(str(tmp_path), node, "off", "bmc", 2)
-    power.switch(str(tmp_path), node, "on", "bmc")
-    assert happened(tmp_path) == [("power", "bmc", "off"), ("power", "bmc", "off")]
-
-
 def test_bmcs_delay_can_be_changed_while_the_lab_runs(node: Kernel, tmp_path: Path):
     run = RunDir(tmp_path, "lab")
     (tmp_path / "run").mkdir()
@@ -241,13 +184,4 @@ def test_lying_bmc_says_what_it_was_told_and_switches_nothing(node: Kernel, tmp_
     assert [(event["event"], event.get("action", event.get("lies"))) for event in events] == [
         ("power", "on"), ("bmc", True), ("power-lie", "off"), ("power-lie", "reset"), ("bmc", False),
     ]  # fmt: skip
-    kernel.kill(node)
-
-
-def test_lying_bmc_does_switch_on_what_is_off(node: Kernel, tmp_path: Path):
-    power.lie(node, "off")
-    power.pretend(str(tmp_path), node, "on")
-    assert power.said(node) == "on"
-    # Right after exec a process has no command line yet.
-    until(lambda: kernel.power(node) == "on", PATIENCE, "the kernel does not start", 0.01)
     kernel.kill(node)

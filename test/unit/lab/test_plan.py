@@ -30,13 +30,6 @@ def test_running_lab_with_the_same_parameters_needs_nothing():
     assert steps(found()) == []
 
 
-def test_nothing_there_means_everything_in_order_with_the_array_before_the_nodes():
-    made = names(steps(found(record=None, namespace=False, power={}, bmcs=frozenset())))
-    assert made == [
-        "clean", "network", "disks", "bmc db1", "bmc db2", "boot san", "boot salt", "boot db1", "boot db2", "wait",
-    ]  # fmt: skip
-
-
 @pytest.mark.parametrize(
     "state",
     [

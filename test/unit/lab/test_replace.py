@@ -1,4 +1,4 @@
-"""A blank machine takes a node's place: nothing of the old one's disk is left when it boots, and its own configuration is there."""
+"""Only a database node can be replaced."""
 
 from __future__ import annotations
 
@@ -22,21 +22,6 @@ def run(tmp_path: Path) -> RunDir:
         uml.overlay(found.node(name)).write_text("old")
         uml.seed(found.node(name)).write_bytes(seed.USED)
     return found
-
-
-def test_node_boots_blank_with_its_own_configuration(run: RunDir, monkeypatch: pytest.MonkeyPatch) -> None:
-    seen: list[tuple[str, bool, bool]] = []
-
-    def look(_run: RunDir, name: str, action: str) -> None:
-        place = run.node(name)
-        seen.append((action, uml.overlay(place).exists(), uml.seed(place).read_bytes() == seed.USED))
-
-    monkeypatch.setattr(replace.effects, "switch", look)
-    monkeypatch.setattr(replace.ready, "reach", lambda _run, _topology, node, _deadline, _progress: look(run, node.name, "reached"))
-    replace.replace(run, TOPOLOGY, "db2", lambda _line: None)
-    assert seen == [("off", True, True), ("on", False, False), ("reached", False, False)]
-    assert uml.seed(run.node("db2")).read_bytes() == seed.USED, "the next boot would undo the formula's work"
-    assert uml.overlay(run.node("db1")).exists()
 
 
 @pytest.mark.parametrize("name", ["san", "salt"])

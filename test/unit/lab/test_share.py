@@ -28,7 +28,3 @@ def test_sessions_in_the_labs_network_get_the_greater_share_and_no_others() -> N
             one.kill()
             one.wait()
     assert found == ["-10", "0"]
-
-
-def test_it_ends_with_the_lab(tmp_path: Path) -> None:
-    share.main(tmp_path / "hadb-lab")

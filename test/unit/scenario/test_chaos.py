@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import signal
-import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
@@ -14,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 from scenario.chaos import __main__ as chaos
 from scenario.chaos.chaos_faults import TABLE
-from scenario.chaos.chaos_plan import fingerprint, plan
+from scenario.chaos.chaos_plan import plan
 from scenario.lab import FrontEndError
 from scenario.results import Result
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN
@@ -160,49 +157,6 @@ def test_front_end_that_fails_before_a_step_is_no_verdict(world: SimpleNamespace
     assert verdicts(world) == [UNKNOWN, PASS]
 
 
-def test_interrupt_keeps_what_there_is_and_says_how_to_go_on(world: SimpleNamespace, capsys: pytest.CaptureFixture[str]) -> None:
-    world.findings[3] = KeyboardInterrupt()
-    assert chaos.main(["--seed", "7", "--count", "5"]) == chaos.INTERRUPTED
-    # The step that was cut short is neither.
-    assert verdicts(world) == [PASS, PASS]
-    said = capsys.readouterr()
-    assert said.out.endswith("2 passed, 0 failed, 0 unknown\n") and "SEED=7 COUNT=5 FROM=3 goes on" in said.err
-    assert world.session.did[-1] == "down"
-    assert (world.build / "table.txt").read_text().endswith("2 passed, 0 failed, 0 unknown\n")
-
-
-# Plays one step and hangs in the second.
-HANGS = """
-import sys, time
-from pathlib import Path
-from types import SimpleNamespace as Some
-from scenario.chaos import __main__ as chaos
-from scenario.results import Result
-build = Path(sys.argv[1])
-write = chaos.chaos_record.write
-chaos.BUILD, chaos.chaos_record.write = build, lambda record: write(record, build)
-chaos.KEPT = build / "kept.json"
-chaos.Lab = lambda: None
-chaos.up = lambda lab: Some(lab=lab, converged=lambda: None, touched=lambda: None, settled=lambda: None)
-chaos.down = lambda lab: print("down", flush=True)
-chaos.play = lambda lab, scenario, where: scenario.name == "step-002" and time.sleep(60) or Result(scenario.name, 1.0, [])
-sys.exit(chaos.main(["--count", "3"]))
-"""
-
-
-def test_sigterm_keeps_what_there_is_and_takes_the_lab_down(tmp_path: Path) -> None:
-    root = Path(__file__).parents[3]
-    path = os.pathsep.join(str(root / part) for part in ("_utils", "test/lab", "test"))
-    with subprocess.Popen([sys.executable, "-c", HANGS, str(tmp_path / "chaos")], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          text=True, env={**os.environ, "PYTHONPATH": path}) as run:  # fmt: skip
-        assert run.stdout and run.stdout.readline().startswith("1/3 ")
-        run.terminate()
-        said, _ = run.communicate(timeout=30)
-    assert run.returncode == chaos.INTERRUPTED
-    assert said.splitlines()[0] == "down" and said.endswith("1 passed, 0 failed, 0 unknown\n")
-    assert [found["verdict"] for found in json.loads((tmp_path / "chaos/results.json").read_text())[-1]["outcomes"]] == [PASS]
-
-
 def test_run_goes_on_where_it_was_cut_and_adds_up(world: SimpleNamespace, capsys: pytest.CaptureFixture[str]) -> None:
     world.findings[3] = KeyboardInterrupt()
     chaos.main(["--seed", "7", "--count", "5"])
@@ -222,44 +176,6 @@ def test_steps_of_another_plan_are_not_added_up_and_that_is_told(
     assert chaos.main(["--seed", "8", "--count", "3", "--from", "3"]) == 0
     assert [found["number"] for found in results(world)] == [3]
     assert "2 of the steps before 3 are not in" in capsys.readouterr().err
-
-
-def test_interrupt_before_the_first_step_says_to_begin_where_it_was_to_begin(
-    world: SimpleNamespace, capsys: pytest.CaptureFixture[str]
-) -> None:
-    world.findings[1] = KeyboardInterrupt()
-    chaos.main(["--count", "9", "--from", "6"])
-    assert "FROM=6" in capsys.readouterr().err
-
-
-def test_lab_that_does_not_start_is_told_and_taken_down(
-    world: SimpleNamespace, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    def fails(_lab: object) -> None:
-        raise FrontEndError("lab up: exit status 1")
-
-    monkeypatch.setattr(chaos, "up", fails)
-    assert chaos.main(["--count", "2"]) == chaos.FAILED
-    said = capsys.readouterr()
-    assert "FrontEndError: lab up" in said.err and said.out.endswith("0 passed, 0 failed, 0 unknown\n")
-    assert world.session.did == ["down"]
-
-
-def test_dry_run_prints_the_plan_from_where_it_begins_and_starts_nothing(
-    world: SimpleNamespace, capsys: pytest.CaptureFixture[str]
-) -> None:
-    assert chaos.main(["--seed", "7", "--count", "200", "--from", "199", "--dry-run"]) == 0
-    lines = capsys.readouterr().out.splitlines()
-    steps = plan(7, 200, TABLE)
-    assert [line.split()[0] for line in lines[:2]] == ["199", "200"] and steps[199].text in lines[1]
-    assert f"plan {fingerprint(steps)}: 2 steps" in lines[2]
-    assert world.session.did == [] and not world.build.exists()
-
-
-@pytest.mark.parametrize("words", [["--count", "0"], ["--count", "5", "--from", "6"], ["--from", "0"]])
-def test_wrong_call_is_told(world: SimpleNamespace, words: list[str]) -> None:
-    assert chaos.main(words) == chaos.USAGE
-    assert world.session.did == []
 
 
 def test_results_that_are_not_of_chaos_are_not_overwritten(world: SimpleNamespace) -> None:

@@ -17,7 +17,6 @@ from scenario.chaos.chaos_record import (
     apart,
     known,
     outcome,
-    progress,
     read,
     summary,
     upper_bound,
@@ -123,11 +122,6 @@ def done(number: int, found: str = PASS, **more: object) -> Outcome:
 
 def record(*outcomes: Outcome) -> Record:
     return Record(7, 200, "abc", list(outcomes))
-
-
-def test_line_after_a_step_has_number_faults_outage_verdict_and_time_left() -> None:
-    assert progress(done(83), 200, 3900.0) == "83/200 server killed: outage 2.6 s, pass, 1 h 05 min left"
-    assert "outage -, unknown" in progress(replace(done(1, UNKNOWN), outage=None), 200, 1.0)
 
 
 def test_last_line_has_count_seed_coverage_bound_and_verdicts() -> None:

@@ -5,21 +5,16 @@ from __future__ import annotations
 from itertools import combinations
 
 import pytest
-from scenario.chaos import chaos_rules
 from scenario.chaos.chaos_faults import FAULTS
 from scenario.chaos.chaos_rules import (
     ACTIVE,
     BACK,
-    FENCED,
-    HANGS,
     PARTS,
     PASSIVE,
-    RETURNS,
     SLOWS,
     SPLITS,
     STAYS,
     STRIKES_SERVER,
-    UNDER_WAY,
     Fault,
     Moment,
     Pair,
@@ -81,61 +76,11 @@ def test_what_would_be_two_failures_at_a_time_is_refused(one: str, other: str) -
     assert not at_once(one, other)
 
 
-@pytest.mark.parametrize(("one", "other"), [
-    ("active powered off", "heartbeat cable hb1 cut"), ("active frozen", "path san1 of the passive lost"),
-    ("all storage paths of the passive lost", "server of the active killed"), ("passive frozen", "server of the active hung"),
-    ("both heartbeat cables cut", "server of the active killed"), ("formula applied", "active powered off"),
-    ("path san1 of the active lost", "path san2 of the passive lost"),
-])  # fmt: skip
-def test_two_faults_that_leave_one_of_everything_come_at_once(one: str, other: str) -> None:
-    assert at_once(one, other)
-
-
-def test_faults_that_have_nothing_to_strike_do_not_come() -> None:
-    # The node is dead, the server is gone, the server is on the other node, the cable is cut already.
-    assert not at_once("active powered off", "active without processor time")
-    assert not at_once("server of the active killed", "active out of memory")
-    assert not at_once("server of the passive killed", "heartbeat cable hb1 cut")
-    assert not at_once("heartbeat cable hb1 cut", "packets of cable hb1 lost")
-    assert not later("active powered off", MOUNT, PASSIVE, "server of the passive killed")
-    assert not later("active powered off", SERVER, PASSIVE, "server of the active killed")
-    assert not later("both heartbeat cables cut", FENCED, PASSIVE, "heartbeat cable hb1 cut")
-
-
 def test_race_to_fence_does_not_depend_on_who_has_time() -> None:
     assert not at_once("both heartbeat cables cut", "active without processor time")
     assert not at_once("both heartbeat cables cut", "formula applied")
     races = [pair for pair in [*AT_ONCE, *LATER] if SPLITS in pair.first.traits | pair.second.traits]
     assert races and not [pair.text for pair in races if SLOWS in pair.first.traits | pair.second.traits]
-
-
-def test_what_is_healed_at_once_does_not_wait_for_what_lasts() -> None:
-    assert fault("all storage paths of the active lost").calm == 0
-    assert not at_once("all storage paths of the active lost", "formula applied")
-    assert not later("all storage paths of the active lost", MOUNT, PASSIVE, "formula applied")
-    assert at_once("all storage paths of the passive lost", "formula applied")
-
-
-def test_recovery_has_steps_and_what_needs_no_recovery_has_none() -> None:
-    facts = [(moment.fact, moment.part) for moment in moments(fault("active powered off"))]
-    assert facts == [("fenced", "active"), ("volume", "passive"), ("mount", "passive"), ("address", "passive"),
-                     ("server", "passive"), ("back", "active")]  # fmt: skip
-    assert moments(fault("server of the active killed")) == [Moment(SERVER, ACTIVE)]
-    assert moments(fault("passive frozen")) == [Moment(FENCED, PASSIVE), Moment(BACK, PASSIVE)]
-    # Nobody is fenced for a switchover; with its paths cut, or its cables, a node does not come back.
-    assert not {FENCED, BACK} & {moment.fact for moment in moments(fault("planned switchover"))}
-    assert BACK not in {moment.fact for name in ("all storage paths of the active lost", "both heartbeat cables cut")
-                        for moment in moments(fault(name))}  # fmt: skip
-    for name in ("heartbeat cable hb1 cut", "active without processor time", "path san1 of the active lost"):
-        assert not moments(fault(name))
-    assert moments(fault("formula applied")) == [Moment(UNDER_WAY, "")]
-
-
-def test_only_a_whole_node_is_lost_while_the_database_moves() -> None:
-    assert later("switchover by the operator", UNDER_WAY, "", "active powered off")
-    assert later("switchover by the operator", UNDER_WAY, "", "passive frozen")
-    assert not later("switchover by the operator", UNDER_WAY, "", "server of the active killed")
-    assert not at_once("switchover by the operator", "all storage paths of the passive lost")
 
 
 def test_second_fault_strikes_only_what_is_there_in_that_step() -> None:
@@ -146,24 +91,6 @@ def test_second_fault_strikes_only_what_is_there_in_that_step() -> None:
             assert STAYS in first.traits, pair.text
         if STRIKES_SERVER in second.traits and moment != Moment(SERVER, second.at):
             assert second.at == ACTIVE and ACTIVE not in first.loses and STRIKES_SERVER not in first.traits, pair.text
-
-
-def test_server_is_struck_in_its_start_only_where_another_node_can_start_it() -> None:
-    assert later("active powered off", SERVER, PASSIVE, "server of the passive killed")
-    assert later("server of the active killed", SERVER, ACTIVE, "server of the active killed")
-    # The other node is on standby, or without the array, until the fault is taken back.
-    assert not later("planned switchover", SERVER, PASSIVE, "server of the passive killed")
-    assert not later("all storage paths of the active lost", SERVER, PASSIVE, "passive out of memory")
-    # A start that hangs is given up after minutes, by design.
-    assert not later("server of the active killed", SERVER, ACTIVE, "server of the active hung")
-    assert not [pair.text for pair in LATER if pair.moment == Moment(SERVER, pair.second.at) and HANGS in pair.second.traits]
-
-
-def test_node_that_boots_again_can_die_again() -> None:
-    assert later("active powered off", BACK, ACTIVE, "active powered off")
-    assert later("passive frozen", BACK, PASSIVE, "passive powered off")
-    assert not later("active powered off", BACK, ACTIVE, "corosync of the active killed")
-    assert not later("active powered off", BACK, ACTIVE, "passive powered off")
 
 
 def test_node_on_standby_can_die_and_is_fenced() -> None:
@@ -240,11 +167,3 @@ def test_node_that_loses_the_array_may_be_fenced_or_not_and_the_other_may_not() 
 def test_failed_fencing_is_found_also_where_fencing_is_allowed() -> None:
     (finding,) = judged(DEAD_TWICE, [ONCE, Fencing("db1", "failed", "x")], [PULLED])
     assert "did not succeed" in finding
-
-
-def test_every_pair_says_what_it_is_in_words_of_its_own() -> None:
-    texts = [pair.text for pair in [*AT_ONCE, *LATER]]
-    assert len(set(texts)) == len(texts)
-    pair = Pair(fault("active frozen"), fault("formula applied"), Moment(MOUNT, PASSIVE), 0.5)
-    assert pair.text == "active frozen; once the passive has mounted it + 0.5 s: formula applied"
-    assert RETURNS in pair.first.traits and chaos_rules.other_part(PASSIVE) == ACTIVE

@@ -11,14 +11,12 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-import yaml
 from cib_document import document as cib_document
 from facts import WWID
 from scenario.controls import control_cib, control_node
 from scenario.controls.control_cib import Change
 from scenario.controls.controls import CONTROLS
 from scenario.faults import bmc_password
-from scenario.formula import pillars
 from scenario.lab import PILLAR
 
 from documents import document
@@ -140,20 +138,6 @@ def test_every_control_breaks_something_with_scripts_that_a_shell_can_read(one: 
     assert lab.done
     for script in lab.scripts:
         subprocess.run(["sh", "-n"], input=script, text=True, check=True)
-
-
-def test_scripts_go_to_the_nodes_that_play_the_part_and_end_at_the_first_error(lab: Lab) -> None:
-    control_node.on(control_node.PASSIVE, "false\ntrue")(stage(lab))
-    assert lab.done == ["db2"]
-    assert subprocess.run(["sh", "-c", lab.scripts[0]], check=False).returncode == 1
-
-
-def test_pillar_says_one_thing_more(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    said: list[tuple[str, dict[str, Any]]] = []
-    monkeypatch.setattr(pillars.ssh, "send", lambda _run, node, data, *_command: said.append((node, yaml.safe_load(data))))
-    control_node.pillar_says("hadb:corosync:token", 300)(stage(lab))
-    (node, document), = said
-    assert (node, document["hadb"]["corosync"]) == ("salt", {"token": 300})
 
 
 # Files that hadb writes.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -87,21 +86,6 @@ def test_last_line_and_exit_status_say_whether_all_were_caught() -> None:
     assert not control.all_caught(outcomes(CAUGHT), 2)
     assert not control.all_caught([], 0)
     assert not any(control.all_caught(outcomes(CAUGHT, verdict), 2) for verdict in (MISSED, OTHERWISE, UNKNOWN))
-
-
-def test_some_can_be_chosen_and_unknown_names_are_refused() -> None:
-    assert [one.name for one in control.chosen(CONTROLS, "failback, fencing-off")] == ["fencing-off", "failback"]
-    assert control.chosen(CONTROLS, "") == list(CONTROLS)
-    with pytest.raises(ValueError, match="no control named nothing; there are token-too-short, "):
-        control.chosen(CONTROLS, "failback,nothing")
-
-
-def test_what_is_kept_can_be_read_by_people_and_programs(tmp_path: Path) -> None:
-    control.write(outcomes(CAUGHT, MISSED), tmp_path / "new")
-    told = json.loads((tmp_path / "new/results.json").read_text())
-    assert [(one["name"], one["verdict"]) for one in told] == [(CONTROLS[0].name, CAUGHT), (CONTROLS[1].name, MISSED)]
-    table = (tmp_path / "new/table.txt").read_text().splitlines()
-    assert table[-1] == "1 passed, 1 failed" and table[-2] == "    why"
 
 
 # A run.

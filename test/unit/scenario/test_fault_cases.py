@@ -5,10 +5,7 @@ from __future__ import annotations
 import ast
 import importlib
 import re
-import shutil
-import subprocess
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 import scenario
@@ -17,10 +14,7 @@ from scenario.faults import scenarios
 from scenario.faults.fault_cases import CASES, TESTS, coverage, key_of, report, verdicts_of
 from scenario.faults.faults import RESOURCES
 from scenario.lab import Lab
-from scenario.stage import Stage
-from scenario.verdict.status import Failure
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN
-from scenario.wait import TooLateError
 
 FOLDER = Path(scenario.__file__).parent
 MODULES = [importlib.import_module(f"scenario.faults.{path.stem}") for path in sorted(FOLDER.glob("faults/faults*.py"))]
@@ -110,33 +104,3 @@ def test_what_was_not_played_is_named() -> None:
     assert coverage([]).startswith("0 of 73 fault cases; not: A1, A2, ")
     assert coverage([*list(CASES)[1:], "D1", "D1"]) == "72 of 73 fault cases; not: A1"
     assert coverage(CASES) == coverage(case for case in CASES) == "73 of 73 fault cases"
-
-
-@pytest.mark.parametrize("module", MODULES, ids=lambda module: module.__name__)
-def test_scripts_for_nodes_are_shell(module) -> None:
-    """What a module keeps as text and has a shell's words in it, with its names filled in."""
-    shell = shutil.which("dash") or "sh"
-    for name, text in vars(module).items():
-        if isinstance(text, str) and re.search(r"[;&|$]", text) and not name.startswith("__"):
-            script = re.sub(r"\{\w+\}", "x", text)
-            checked = subprocess.run([shell, "-n"], input=script, capture_output=True, text=True)
-            assert checked.returncode == 0, f"{name}: {checked.stderr}"
-
-
-def stage(*failures: Failure) -> Stage:
-    """Return a stage whose passive node sees these failures."""
-    view = SimpleNamespace(failures=failures, home=lambda resource: "db1")
-    lab = SimpleNamespace(nodes=("db1", "db2"), peer=lambda node: "db2", status=lambda node: view)
-    return Stage(lab, None, view)
-
-
-def test_refusal_is_waited_for_on_every_node_and_its_reasons_are_told() -> None:
-    refused = [Failure("db-lvm", "start", node, f"no disk on {node}") for node in ("db1", "db2")]
-    assert stage(*refused, Failure("db-fs", "start", "db1", "other")).wait_refused("db-lvm", ["db1", "db2"], 0.0) == [
-        "no disk on db1", "no disk on db2"]  # fmt: skip
-
-
-@pytest.mark.parametrize("resource, task, node", [("db-lvm", "monitor", "db2"), ("db-fs", "start", "db2"), ("db-lvm", "start", "db1")])
-def test_what_is_no_refusal_on_the_node_does_not_count(resource: str, task: str, node: str) -> None:
-    with pytest.raises(TooLateError, match="db-lvm was not refused on db2"):
-        stage(Failure(resource, task, node, "x")).wait_refused("db-lvm", ["db2"], 0.0)

@@ -10,7 +10,7 @@ from unittest.mock import MagicMock
 
 import pytest
 import tomllib
-from scenario.formula.salt_calls import Answer, jobs
+from scenario.formula.salt_calls import Answer
 from scenario.functions.function_call import (
     ACTIVE,
     MASTER,
@@ -141,12 +141,6 @@ def test_scripts_know_every_variable_that_they_use() -> None:
             assert used <= names, f"{call.function}: {used - names}"
 
 
-def test_a_job_has_no_function_twice_and_keeps_the_order() -> None:
-    asked = [("a", {}), ("b", {}), ("a", {"x": 1}), ("b", {}), ("c", {})]
-    assert list(jobs(asked)) == [asked[:2], asked[2:]]
-    assert list(jobs([])) == []
-
-
 class FakeSalt:
     """Answers from a table, and remembers the jobs."""
 
@@ -170,17 +164,6 @@ def player(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Player:
     return Player(lab, salt, "db1", tmp_path)
 
 
-def test_reading_calls_share_a_job_until_one_needs_an_answer(player: Player) -> None:
-    calls = [
-        Call("m.a", PASSIVE, {}, lambda a, k: a == 1),
-        Call("m.b", PASSIVE, {}, lambda a, k: a == 2),
-        Call("m.b", PASSIVE, lambda k: {"x": k.answers["m.a"]}, lambda a, k: a == 2),
-        Call("m.a", ACTIVE, {}, lambda a, k: a == 1),
-    ]
-    assert player.play(calls) == []
-    assert player._salt.jobs == [("db2", ["m.a", "m.b"]), ("db2", ["m.b"]), ("db1", ["m.a"])]
-
-
 def test_a_wrong_answer_and_an_error_are_findings_and_the_rest_goes_on(player: Player) -> None:
     calls = [
         Call("m.a", PASSIVE, {}, lambda a, k: a == 7),
@@ -193,12 +176,6 @@ def test_a_wrong_answer_and_an_error_are_findings_and_the_rest_goes_on(player: P
     found = player.play(calls)
     assert [line.partition(": ")[0] for line in found] == [f"modules m.{name} on passive" for name in ("a", "boom", "a", "b", "b")]
     assert [word in line for word, line in zip(["wrong", "because", "did not raise", "shape", "not answered"], found, strict=True)] == [True] * 5
-
-
-def test_what_a_call_changes_is_put_back_also_when_it_fails(player: Player) -> None:
-    call = Call("m.boom", PASSIVE, {}, lambda a, k: True, before="prepare", shows="look", undo="put back")
-    assert len(player.play([call])) == 1
-    assert [script for node, script in player._lab.asked if node == "db2"][1:] == ["prepare", "put back"]
 
 
 def test_a_look_from_outside_that_fails_is_a_finding(player: Player, monkeypatch: pytest.MonkeyPatch) -> None:

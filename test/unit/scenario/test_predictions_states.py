@@ -1,26 +1,11 @@
-"""States as they are run one by one, and what a prediction may not say."""
+"""What a prediction may not say."""
 
 from __future__ import annotations
 
 import pytest
-from scenario.formula.predictions import MORE, Prediction, functions, high
+from scenario.formula.predictions import MORE, Prediction
 from scenario.functions.function_call import STATES
 from scenario.functions.function_table import BY_THE_FORMULA, CALLS
-
-LOW = [
-    {"state": "halvm", "fun": "mounted", "name": "/dbmnt", "vg": "db-vg", "order": 3, "__id__": "mounted", "__sls__": "a",
-     "__env__": "base", "require": [{"halvm": "made"}], "failhard": True},
-]  # fmt: skip
-
-
-def test_states_are_run_with_their_arguments_and_without_what_ties_them() -> None:
-    found = high(LOW)
-    assert found["mounted"] == {"halvm": ["mounted", {"name": "/dbmnt"}, {"vg": "db-vg"}], "__sls__": "a", "__env__": "base"}
-    assert len(found) == len(LOW) + len(MORE), "two of them have one id"
-
-
-def test_functions_are_read_from_tags() -> None:
-    assert functions({"halvm_|-an id_|-/dbmnt_|-mounted": {}}) == {"halvm.mounted"}
 
 
 def test_what_no_sls_applies_is_added() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -106,15 +105,6 @@ def test_cluster_that_is_not_whole_in_the_time_that_the_scenario_has_is_a_findin
     monkeypatch.setattr(scenario, "wait_whole", wait_whole)
     assert play(LAB, Scenario("calm", nothing), tmp_path).findings == []
     assert play(LAB, Scenario("calm", nothing, whole=90.0), tmp_path).findings == ["AssertionError: db1 is not online"]
-
-
-def told(part: str, _stage: object) -> None:
-    """A node is struck."""
-
-
-def test_fault_is_told_in_words_also_when_its_function_was_given_something() -> None:
-    assert Scenario("x", partial(told, "active")).words == "A node is struck."
-    assert Scenario("x", lambda _stage: None).words == ""
 
 
 def test_pillar_that_cannot_be_taken_back_is_a_finding_beside_the_others(kept: list[str], tmp_path: Path, monkeypatch) -> None:

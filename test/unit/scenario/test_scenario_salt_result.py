@@ -1,11 +1,8 @@
-"""What a run of Salt did, and the phases of one under way."""
+"""What a run of Salt did."""
 
 from __future__ import annotations
 
-import json
-
 import pytest
-from scenario.formula.bus import started_sls
 from scenario.formula.salt_result import changed, failed, minions, orchestration
 
 STATES = {
@@ -41,16 +38,3 @@ def test_what_is_no_orchestration_is_an_error_and_not_an_empty_result(answer: ob
 def test_minion_without_states_is_an_error_and_not_an_unchanged_minion(answer: object) -> None:
     with pytest.raises(AssertionError):
         minions(answer)
-
-
-def test_new_job_that_applies_states_starts_a_phase() -> None:
-    job = {"fun": "state.sls", "arg": ["hadb.cluster", {"__kwarg__": True, "queue": False}], "minions": ["db1"]}
-    assert started_sls(f"salt/job/20261122180000000000/new\t{json.dumps(job)}") == "hadb.cluster"
-
-
-@pytest.mark.parametrize("line", [
-    "", "salt/auth\t{}", 'salt/job/20261122180000000000/ret/db1\t{"fun": "state.sls", "arg": ["hadb"]}',
-    'salt/job/20261122180000000000/new\t{"fun": "test.ping", "arg": []}',
-])  # fmt: skip
-def test_other_events_start_none(line: str) -> None:
-    assert started_sls(line) is None

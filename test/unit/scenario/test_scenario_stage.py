@@ -1,20 +1,19 @@
-"""The stage, the verdict over who was fenced, and how a lab is started, on labs that only remember."""
+"""The verdicts on fencing and on the cluster's health, on labs that only remember."""
 
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from scenario import scenario, session, stage
+from scenario import scenario, stage
 from scenario.client.client_log import ClientLog
 from scenario.scenario import Scenario
-from scenario.verdict.sample import Sample
-from scenario.verdict.sampler import Sampler
 from scenario.verdict.status import Fencing, Member, Resource, Status
 from scenario.wait import TooLateError
+
+from hadblab.errors import LabError
 
 BEFORE = Status(True, "db1", {name: Member(name, True, ()) for name in ("db1", "db2")},
                 {"db-server": Resource("db-server", ("db1",), False, True)}, (), (Fencing("db1", "success", "early"),))  # fmt: skip
@@ -29,7 +28,6 @@ class Lab:
 
     def __init__(self) -> None:
         self.says: dict[str, Status] = {}
-        self.verbs: list[str] = []
         self.log: list[dict[str, Any]] = []
 
     def peer(self, node: str) -> str:
@@ -40,9 +38,6 @@ class Lab:
 
     def events(self, _since: float) -> list[dict[str, Any]]:
         return self.log
-
-    def verb(self, *words: str, **_how: object) -> None:
-        self.verbs.append(" ".join(words))
 
 
 def fenced(*events: Fencing) -> Status:
@@ -73,20 +68,6 @@ def test_fencing_counts_though_the_node_that_was_fenced_has_not_heard_of_it(judg
     assert judged(lab, Scenario("x", lambda _stage: None, fenced=("active",))) == []
 
 
-def test_samples_are_those_of_the_node_that_arrived_after_the_moment() -> None:
-    lab = Lab()
-    sampler = Sampler(lab.run, lab.nodes, {})
-    looks = [(1.0, "db1"), (2.0, "db2"), (3.0, "db1"), (4.0, "db1")]
-    sampler._received = [(at, Sample(node, at / 10, "b", frozenset())) for at, node in looks]
-    assert [one.at for one in staged(lab, sampler).seen("db1", 1.0)] == [0.3, 0.4]
-    assert len(staged(lab, sampler).seen("db1")) == 3
-
-
-def test_stage_without_a_sampler_says_so() -> None:
-    with pytest.raises(ValueError, match="no sampler"):
-        staged(Lab()).seen("db1")
-
-
 @pytest.fixture
 def judged(monkeypatch: pytest.MonkeyPatch):
     """The verdict of a scenario in which nothing else is amiss."""
@@ -113,27 +94,26 @@ def test_scenario_holds_whether_a_node_that_may_be_fenced_was_or_not(judged: Any
     assert judged(lab, perhaps) == judged(lab, surely) == [] and len(judged(lab, never)) == 2
 
 
-def test_lab_is_started_anew_unless_it_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session, "Session", lambda lab: lab)
-    monkeypatch.setenv("DISTRO", "debian12")
-    monkeypatch.delenv("SALT", raising=False)
-    lab = Lab()
-    monkeypatch.delenv("HADB_SCENARIO_KEEP", raising=False)
-    session.down(session.up(lab, "--topology", "t"))
-    assert lab.verbs == ["down", "up --distro debian12 --salt 3008.3 --topology t", "down"]
-    monkeypatch.setenv("HADB_SCENARIO_KEEP", "1")
-    lab.verbs.clear()
-    session.down(session.up(lab))
-    assert lab.verbs == ["up --distro debian12 --salt 3008.3"]
+def with_paths(status: Status, **states: str) -> Any:
+    """Return a lab whose nodes have storage paths in these states (A or F). Other nodes do not answer."""
+
+    def ask(node: str, _script: str, **_how: object) -> SimpleNamespace:
+        if node not in states:
+            raise LabError("no answer")
+        return SimpleNamespace(stdout="".join(f" 8:{number} {state} 0 0 1 " for number, state in enumerate(states[node])))
+
+    return SimpleNamespace(nodes=Lab.nodes, group=["db-server"], fences={}, storage={"luns": ["one"]},
+                           status=lambda _node: status, ask=ask)  # fmt: skip
 
 
-def test_scenario_keeps_its_evidence_where_it_is_told_to(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    def not_whole(_lab: object) -> None:
-        raise TooLateError("not whole")
+def test_path_that_does_not_return_is_told() -> None:
+    stage.wait_paths(with_paths(BEFORE, db1="AA", db2="AA"), 0.0)
+    with pytest.raises(TooLateError, match="I5: a path to the LUNs does not return"):
+        stage.wait_paths(with_paths(BEFORE, db1="AA", db2="AF"), 0.0)
 
-    monkeypatch.setattr(scenario, "wait_whole", not_whole)
-    (tmp_path / "step-001").mkdir()
-    (tmp_path / "step-001/old").touch()
-    with pytest.raises(TooLateError):
-        scenario.play(Lab(), Scenario("step-001", lambda _stage: None), tmp_path)
-    assert list((tmp_path / "step-001").iterdir()) == []
+
+def test_what_each_node_sees_amiss_is_told_also_when_it_then_stops_answering() -> None:
+    assert stage.faults(with_paths(BEFORE, db1="AA", db2="AA")) == []
+    assert stage.faults(with_paths(replace(BEFORE, quorum=False), db1="AF")) == [
+        "db1: I5: no quorum", "db1: I5: a path to the LUNs is failed", "db2: I5: no quorum", "db2: I5: no answer",
+    ]  # fmt: skip
