@@ -5,4 +5,5 @@ share that acts, ``backup`` and ``monitor`` are services. Beside them stand the 
 ``process`` for commands, ``files``, and ``daemon``. Nothing here imports Salt.
 """
 
-VERSION = "1.0.0"
+# The one place for it. After a change `make docs` writes it into FORMULA and hadb/release.jinja.
+VERSION = "1.1.0.dev0"

@@ -1,5 +1,6 @@
 # What: hadb's own fence agents, where Pacemaker looks for agents (hadb:fencing:agent: fence_hadb, hadb:fencing:reservations).
 # Scope: node. Safe to re-run at any time; the next fencing uses a new one.
+{% from "hadb/release.jinja" import release with context %}
 include:
   - hadb.pacemaker.agents
 
@@ -7,6 +8,9 @@ hadb fence agent is installed:
   file.managed:
     - name: /usr/sbin/fence_hadb
     - source: salt://hadb/files/fence_hadb
+    - template: jinja
+    - context:
+        release: {{ release | json }}
     - user: root
     - group: root
     - mode: '0755'
@@ -18,6 +22,9 @@ hadb fence agent for reservations is installed:
   file.managed:
     - name: /usr/sbin/fence_hadb_reservation
     - source: salt://hadb/files/fence_hadb_reservation
+    - template: jinja
+    - context:
+        release: {{ release | json }}
     - user: root
     - group: root
     - mode: '0755'

@@ -1,10 +1,11 @@
 # What: hadb's own resource agents (ocf:hadb:*) and what all agents have in common, whichever set the cluster is configured with: the
 # cluster can then be changed over to them. Scope: node. Safe to run again at any time; the next action uses new ones.
 # Each release has a folder for the common part: an agent that is not yet replaced goes on reading its own.
+{% from "hadb/release.jinja" import release with context %}
 {% for name in ("agent", "fence", "reservation") %}
 hadb common part of the agents is installed, {{ name }}:
   file.managed:
-    - name: /usr/lib/hadb/1.0.0/{{ name }}.sh
+    - name: /usr/lib/hadb/{{ release }}/{{ name }}.sh
     - source: salt://hadb/files/agents/{{ name }}.sh
     - user: root
     - group: root
@@ -44,6 +45,9 @@ hadb resource agent {{ name }} is installed:
   file.managed:
     - name: /usr/lib/ocf/resource.d/hadb/{{ name }}
     - source: salt://hadb/files/agents/{{ name }}
+    - template: jinja
+    - context:
+        release: {{ release | json }}
     - user: root
     - group: root
     - mode: '0755'

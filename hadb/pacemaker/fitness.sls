@@ -1,5 +1,6 @@
 # This node tells the cluster whether it could run the database: pacemaker.takeover and pacemaker.move ask for it.
 # Scope: node. Safe to run again; touches neither the cluster's configuration nor the database.
+{% from "hadb/release.jinja" import release with context %}
 {% from "hadb/map.jinja" import hadb with context %}
 {% set called = salt["hadb.interfaces"]() %}
 {% set cards = [] %}
@@ -36,6 +37,9 @@ hadb check of this node is installed:
   file.managed:
     - name: /usr/lib/hadb/fitness
     - source: salt://hadb/files/fitness
+    - template: jinja
+    - context:
+        release: {{ release | json }}
     - user: root
     - group: root
     - mode: '0755'

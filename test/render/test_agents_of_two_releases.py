@@ -1,6 +1,7 @@
 """Files are replaced one by one while the monitors go on: no agent may meet another release's common part."""
 
 import re
+import runpy
 from pathlib import Path
 
 import pytest
@@ -12,13 +13,15 @@ from hadb_core import VERSION
 SOURCED = re.compile(r'\. "\$\{HADB_LIB:-([^}]+)\}(/\w+\.sh)"')
 
 
-def sourced(file: Path) -> set[str]:
-    return {folder + name for folder, name in SOURCED.findall(file.read_text())}
+def sourced(file: Path, version: str = VERSION) -> set[str]:
+    text = file.read_text().replace("$hadb_release", version)
+    return {folder + name for folder, name in SOURCED.findall(text)}
 
 
 def common_parts(formula: Path) -> set[str]:
     files = [file for file in (formula / "hadb/files").rglob("*") if file.is_file() and file.suffix != ".pyc"]
-    return {part for file in files for part in sourced(file)}
+    version = runpy.run_path(str(formula / "_utils/hadb_core/__init__.py"))["VERSION"]
+    return {part for file in files for part in sourced(file, version)}
 
 
 def test_the_common_parts_are_in_a_folder_of_this_release():
@@ -46,3 +49,18 @@ def test_what_a_file_reads_is_installed_before_it(minion, sls, readers):
             assert parts <= there, one["name"]
         there.add(one["name"])
     assert len(reads) == readers
+
+
+def test_salt_installs_each_file_with_the_version_and_no_other_change(minion, tmp_path: Path) -> None:
+    node = minion(load("test/lab/pillar.sls"))
+    states = node.cmd("state.show_low_sls", "hadb.fencing.agent,hadb.pacemaker.fitness")
+    versioned = 0
+    for state in (one for one in states if "source" in one):
+        raw = (released.CHECKOUT / state["source"].removeprefix("salt://")).read_text()
+        target = tmp_path / Path(state["name"]).name
+        arguments = {key: state[key] for key in ("source", "template", "context") if key in state}
+        result = node.cmd("state.single", "file.managed", str(target), **arguments)
+        assert target.exists(), result
+        assert target.read_text() == raw.replace("{{ release }}", VERSION), state["name"]
+        versioned += f"hadb_release='{VERSION}'" in target.read_text()
+    assert versioned == 7

@@ -227,7 +227,3 @@ def test_bad_pillar_stops_before_anything_else(minion):
     state = next(iter(ret.values()))
     assert state["result"] is False
     assert "hadb:nodez: unknown key" in state["comment"]
-
-
-def test_the_sls_files_are_of_the_release_of_the_modules():
-    assert f'release = "{VERSION}"' in (ROOT / "hadb/release.jinja").read_text()

@@ -20,6 +20,8 @@ from scenario.scenario import NO_OUTAGE, Scenario, play
 from scenario.session import Session, build
 from scenario.stage import Stage, wait_whole
 
+pytestmark = pytest.mark.upgrade
+
 # Whatever is restarted has another process. Of Salt's minion the first one: the others are its jobs.
 _PROCESSES = """
 for name in mariadbd mysqld corosync pacemakerd; do echo "$name $(pidof $name)"; done
@@ -60,7 +62,9 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in "".join(told), told
     build(lab)
     assert _processes(lab) == running, "something was restarted by the upgrade"
-    assert released.unannounced(released.differences(configured, _settings(lab))) == []
+    before_1_0 = release.name in released.BEFORE_1_0
+    changed = released.differences(configured, _settings(lab))
+    assert (released.unannounced(changed) if before_1_0 else changed) == []
     told = document(
         lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
     )
@@ -69,7 +73,9 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     with pytest.raises(AssertionError, match="ERROR 1020") if _has_snapshots(stage) else nullcontext():
         update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
-    assert "outage" not in online and "innodb_buffer_pool_dump_pct" in online["online"], online
+    assert "outage" not in online and "error" not in online, online
+    if before_1_0:
+        assert "innodb_buffer_pool_dump_pct" in online["online"], online
     update_concurrently(stage)
     with released.in_place(release):
         build(lab)

@@ -6,7 +6,6 @@ CIBs can be judged by the tools that will run on the servers, two releases side 
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -37,7 +36,7 @@ def agents_layer(directory: Path) -> Path:
     for place, source in _AGENTS.items():
         path = directory / place
         path.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(_FILES / source, path)
+        path.write_text((_FILES / source).read_text().replace("{{ release }}", VERSION))
         path.chmod(0o755)
     return directory
 

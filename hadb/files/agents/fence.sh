@@ -2,7 +2,8 @@
 #
 # An agent defines usage, metadata and assign, then calls `read_options "$@"`. Before it reads this it sets `code=1` and a trap on
 # EXIT that ends it with $code: an error of the shell, such as this file missing, has status 2, which means "is off" here.
-. "${HADB_LIB:-/usr/lib/hadb/1.0.0}/agent.sh"
+# It also sets $hadb_release, which names the folder of the common parts.
+. "${HADB_LIB:-/usr/lib/hadb/$hadb_release}/agent.sh"
 export PATH="${PATH:-/usr/bin}:/usr/sbin:/usr/bin:/sbin:/bin"
 
 action='' target=''

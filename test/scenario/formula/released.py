@@ -15,12 +15,13 @@ from xml.etree import ElementTree
 from scenario.lab import CHECKOUT
 
 COMMIT = "90c44c6"
-COMMITS = (COMMIT, "1c51678")
+BEFORE_1_0 = (COMMIT, "1c51678")
+COMMITS = (*BEFORE_1_0, "0859e13")  # the last one is 1.0.0
 # The lab's front end pushes the formula of this folder instead of its own.
 _FORMULA = "HADB_LAB_FORMULA"
-_TREES = ("hadb", "_modules", "_states", "_runners", "_utils")
+_TREES = ("hadb", "_*")
 
-# What an upgrade changes in the cluster's configuration, as a pattern of its line in :func:`differences`, and the changelog's words.
+# What an upgrade from before 1.0.0 changes in the cluster's configuration, as a pattern of its line in :func:`differences`, and the changelog's words.
 CHANGES = {
     r"/ord-vip-[^/]+: .* kind=Mandatory .* -> .* kind=Optional ": "the order of an address and the server is optional",
     r"-transition-delay: absent -> ": "a lost node is dealt with after a tenth of a second",
