@@ -21,9 +21,13 @@ from support import ROOT
 SALT = Path(sys.executable).parent
 _UP_SECONDS = 120
 
-pytestmark = pytest.mark.skipif(
-    not (SALT / "salt-master").exists() or os.geteuid() != 0, reason="needs root and Salt beside this Python"
-)
+pytestmark = [
+    pytest.mark.faults,
+    pytest.mark.skipif(
+        not (SALT / "salt-master").exists() or os.geteuid() != 0,
+        reason="needs root and Salt beside this Python",
+    ),
+]
 
 _SLS = """
 agreed:

@@ -116,6 +116,7 @@ def machine(tmp_path_factory, salt_factories) -> Iterator[Installed]:
         yield Installed(tmp_path_factory.mktemp("i"), salt_factories, stack)
 
 
+@pytest.mark.old_salt
 def test_a_clone_and_the_commands_until_the_check_work(machine: Installed) -> None:
     checks = [line for line in COMMANDS if "hadb.check" in line]
     # What follows is hadb.orch, which test_orchestration.py runs.
@@ -124,6 +125,7 @@ def test_a_clone_and_the_commands_until_the_check_work(machine: Installed) -> No
     assert machine.type(checks[0])["pillar"] == "valid"
 
 
+@pytest.mark.faults
 def test_gitfs_brings_the_modules_to_master_and_minion(machine: Installed) -> None:
     machine.start(machine.file("/etc/salt/master.d/hadb.conf", "gitfs"), MINIONS["db1"])
     # What hadb.check does for the minions.
@@ -134,6 +136,7 @@ def test_gitfs_brings_the_modules_to_master_and_minion(machine: Installed) -> No
         assert "utils.hadb_core.storage.lvm_report" in brought["utils"], line
 
 
+@pytest.mark.faults
 def test_formula_and_pillar_may_be_in_another_environment(machine: Installed) -> None:
     roots = {"base": [machine.here("/srv/salt")], "prod": [str(machine.repository)]}
     machine.start({"file_roots": roots, "pillar_roots": {"prod": [machine.here("/srv/pillar")]}})

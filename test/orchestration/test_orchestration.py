@@ -6,6 +6,7 @@ import concurrent.futures
 import re
 
 import facts
+import pytest
 from conftest import states
 
 from documents import load
@@ -39,6 +40,7 @@ def test_a_new_site_is_told_to_sync_the_master_and_that_is_enough(site):
     assert (checked.returncode, checked.data) == (0, {"pillar": "valid", "preflight": "passed"})
 
 
+@pytest.mark.old_salt
 def test_a_run_does_every_step_in_order_and_a_second_one_nothing(site):
     code, predicted = site.orchestrate("test=True")
     assert {name: predicted[name]["comment"] for name in failed(predicted)} == {}
@@ -70,6 +72,7 @@ def test_a_run_does_every_step_in_order_and_a_second_one_nothing(site):
     assert shown.returncode == (0 if shown.stdout.startswith("OK") else 1)
 
 
+@pytest.mark.faults
 def test_a_step_that_fails_on_one_node_stops_the_run_and_the_next_run_goes_on(site):
     site.fail("db2", "hadb")
     code, states = site.orchestrate()
@@ -83,6 +86,7 @@ def test_a_step_that_fails_on_one_node_stops_the_run_and_the_next_run_goes_on(si
     assert len(site.log()) == 2 * (len(site.steps) - 1) + 1, "what was done before was done again"
 
 
+@pytest.mark.old_salt
 def test_a_proof_that_fails_stops_the_run_with_what_was_found(site):
     known = {node: site.facts(node, built=True) for node in site.nodes}
     known["db2"]["volume"] = facts.volume(active=True)
@@ -96,6 +100,7 @@ def test_a_proof_that_fails_stops_the_run_with_what_was_found(site):
     assert "hadb.cluster.start" not in site.ran()
 
 
+@pytest.mark.faults
 def test_a_preflight_finding_stops_the_run_before_anything_is_touched(site):
     known = {node: site.facts(node, built=False) for node in site.nodes}
     known["db1"]["luns"] = [
@@ -130,6 +135,7 @@ def test_the_runner_builds_looks_and_verifies_a_cluster_that_is_named(site):
         site.top("*")
 
 
+@pytest.mark.faults
 def test_a_minion_that_is_down_stops_the_run_before_anything_is_touched(site):
     with site.minions["db2"].stopped():
         code, states = site.orchestrate()
@@ -159,6 +165,7 @@ def test_a_changed_pillar_reaches_the_minions_before_it_is_compared(site):
         site.pillar(load("test/lab/pillar.sls"))
 
 
+@pytest.mark.faults
 def test_a_pillar_that_is_given_for_one_run_counts_on_the_nodes_in_that_run(site):
     code, done = site.orchestrate("pillar={hadb: {pacemaker: {allow_restart: true}}}")
     assert code == 0, failed_comment(done)
@@ -167,6 +174,7 @@ def test_a_pillar_that_is_given_for_one_run_counts_on_the_nodes_in_that_run(site
     assert "has a secret" in failed_comment(secret)
 
 
+@pytest.mark.faults
 def test_a_newer_formula_is_synced_to_the_minions_and_named_where_the_master_is_older(site):
     module = site.scratch / "roots/_modules/hadb_write.py"
     before = module.read_text()
@@ -187,6 +195,7 @@ def test_a_newer_formula_is_synced_to_the_minions_and_named_where_the_master_is_
 
 
 # Last: if it hangs, the minions are of no more use.
+@pytest.mark.faults
 def test_two_runs_at_once_take_turns_and_do_each_step_once(site):
     (site.pretend / "seconds").write_text("1")
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

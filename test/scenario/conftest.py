@@ -22,10 +22,10 @@ from scenario.results import Result  # noqa: E402
 from scenario.session import Session, down, up  # noqa: E402
 from scenario.verdict.verdicts import verdict  # noqa: E402
 
-# `make faults` names them, `make scenario` does not.
-collect_ignore = [
-    "test_adopt.py", "test_backup.py", "test_clusters.py", "test_devices.py", "test_discover.py", "test_functions.py", "test_growth.py", "test_kitchen.py", "test_monitoring.py", "test_nova.py", "test_package.py", "test_predictions.py", "test_reactor.py", "test_security.py", "test_sites.py", "test_upgrade.py", "test_why.py",
-]  # fmt: skip
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Order the files that share a lab: those for blank nodes first, those that take the lab down last."""
+    items.sort(key=lambda item: item.get_closest_marker("position", pytest.mark.position(0).mark).args)
 
 
 @pytest.fixture(scope="session", autouse=True)

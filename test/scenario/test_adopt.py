@@ -23,6 +23,8 @@ from scenario.scenario import FAILOVER, NO_OUTAGE, Scenario, play
 from scenario.session import down
 from scenario.verdict import invariants
 
+pytestmark = [pytest.mark.faults, pytest.mark.position(170)]
+
 _SITE = next(site for site in sites.SITES if site.name == "lan")
 # What another node, or another start, changes: each has a self-signed certificate of its own.
 _OF_A_RUN = re.compile(

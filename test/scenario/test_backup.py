@@ -17,6 +17,8 @@ from scenario.session import Session, build
 from scenario.stage import wait_whole
 from scenario.wait import until
 
+pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
+
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
 _EXPORT = "/srv/backup"
 _SECONDS = 150
@@ -107,6 +109,19 @@ def test_backups_are_switched_off_and_on_again(site: Lab) -> None:
     assert "outage" in site.runner("pending", "apply=True")
     assert "no binlogs lead" in site.runner("restore", "until=now", "replace=True")["error"]
     assert "verified" in site.runner("backup")["result"]
+    _wait_status(site, "OK: ")
+
+
+@pytest.mark.smoke
+def test_deleted_rows_come_back_from_a_backup_and_its_binlogs(site: Lab) -> None:
+    _sql(site, "INSERT INTO images VALUES (100)")
+    rows = _rows(site)
+    assert rows.endswith(",100")
+    # Binlogs have whole seconds, so the moment must be in a later one than the insert.
+    moment = _sql(site, "DO SLEEP(1); SELECT NOW(); DELETE FROM images")
+    assert _rows(site) == "NULL"
+    _restore(site, f"until={moment}")
+    assert _rows(site) == rows
     _wait_status(site, "OK: ")
 
 

@@ -17,11 +17,13 @@ from scenario.lab import Lab, document
 from scenario.marks import needs_blank
 from scenario.session import Session
 
+pytestmark = pytest.mark.position(30)
+
 _PRECIOUS_MIB = 16
 
 
 @needs_blank
-@pytest.mark.skipif(not EVERYTHING, reason="`make faults` predicts all stages")
+@pytest.mark.faults
 def test_blank_nodes_are_predicted_and_left_alone(blank: Lab) -> None:
     prediction = Prediction(blank, "blank")
     assert (prediction.different, prediction.returncode, prediction.failed, prediction.wrong()) == ([], 0, {}, [])
@@ -30,6 +32,7 @@ def test_blank_nodes_are_predicted_and_left_alone(blank: Lab) -> None:
 
 
 @needs_blank
+@pytest.mark.nightly
 def test_bad_pillar_is_refused_with_every_fault_before_anything_is_touched(blank: Lab) -> None:
     # The README's first command does it on a site; without it a node has nothing that could read the pillar.
     blank.verb("salt", "--out=quiet", "db*", "saltutil.sync_all")
@@ -48,6 +51,7 @@ def test_bad_pillar_is_refused_with_every_fault_before_anything_is_touched(blank
 
 
 @needs_blank
+@pytest.mark.nightly
 def test_lun_with_a_foreign_filesystem_is_refused_by_name_and_keeps_its_data(blank: Lab, session: Session) -> None:
     wwid = blank.storage["luns"][0]["wwid"]
     find = f"grep -l 'naa.{wwid[1:]}' /sys/block/sd*/device/wwid | head -1 | cut -d/ -f4"
@@ -68,6 +72,7 @@ def test_lun_with_a_foreign_filesystem_is_refused_by_name_and_keeps_its_data(bla
 
 
 @needs_blank
+@pytest.mark.nightly
 def test_build_goes_on_after_interruptions(blank: Lab, session: Session) -> None:
     session.touched()
     results.BUILD.mkdir(parents=True, exist_ok=True)
@@ -91,7 +96,15 @@ def test_build_goes_on_after_interruptions(blank: Lab, session: Session) -> None
         assert (prediction.different, prediction.returncode, prediction.failed, prediction.wrong()) == ([], 0, {}, [])
 
 
-@pytest.mark.parametrize("words", [[], ["test=True"]], ids=["real", "test"])
+@pytest.mark.smoke
+def test_blank_nodes_become_a_database_that_passes_every_check(converged: Lab) -> None:
+    assert set(converged.runner("verify").values()) == {"proven"}
+
+
+@pytest.mark.parametrize(
+    "words",
+    [pytest.param([], id="real", marks=pytest.mark.smoke), pytest.param(["test=True"], id="test", marks=pytest.mark.nightly)],
+)
 def test_second_apply_changes_nothing(converged: Lab, words: list[str]) -> None:
     done = converged.apply(*words)
     found = minions(document(done))
@@ -102,6 +115,7 @@ def test_second_apply_changes_nothing(converged: Lab, words: list[str]) -> None:
     assert done.returncode == 0
 
 
+@pytest.mark.smoke
 def test_the_kernel_gives_pacemaker_more_processor_time_than_the_monitoring(converged: Lab) -> None:
     files = " ".join(f"/sys/fs/cgroup/system.slice/{unit}.service/cpu.weight" for unit in ("pacemaker", "salt-minion"))
     for node in converged.nodes:

@@ -7,6 +7,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from scenario import results, two_clusters
 from scenario.at_once import of_each
 from scenario.client.writer import Writer
@@ -18,6 +20,8 @@ from scenario.session import down
 from scenario.stage import Stage, wait_whole
 from scenario.two_clusters import NORTH, SOUTH
 from scenario.verdict import invariants
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(160)]
 
 
 def test_two_clusters_are_built_looked_at_and_broken_at_the_same_time(

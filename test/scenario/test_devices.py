@@ -23,6 +23,8 @@ from scenario.session import Session
 from scenario.stage import Stage
 from scenario.wait import until
 
+pytestmark = [pytest.mark.faults, pytest.mark.position(60)]
+
 _ADDRESSES = {"db1": "10.20.0.121", "db2": "10.20.0.122"}
 _LOGIN = {"username": "chassis", "password": "lab-only-chassis"}
 _READY_SECONDS = 60.0

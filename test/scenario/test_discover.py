@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
 import yaml
 
 from scenario.formula.pillars import saying
 from scenario.lab import Lab, document
 from scenario.marks import needs_blank
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(10)]
 
 
 @needs_blank

@@ -6,6 +6,8 @@ import json
 import re
 from contextlib import closing
 
+import pytest
+
 from scenario import results
 from scenario.formula import digest
 from scenario.formula.salt_calls import Salt
@@ -14,6 +16,8 @@ from scenario.functions.function_table import CALLS
 from scenario.lab import Lab
 from scenario.session import Session
 from scenario.stage import wait_whole
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(70)]
 
 # What useradd and multipath leave behind: copies of what they change, and the WWIDs that ever had a map.
 _COPY = re.compile(r".*/etc/((passwd|group|shadow|gshadow|subuid|subgid)-|multipath/wwids)( |$)")

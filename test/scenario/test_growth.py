@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 
+import pytest
+
 from scenario.faults.faults import power_off_active
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import changed, failed, orchestration
@@ -15,6 +17,8 @@ from scenario.scenario import FAILOVER, Scenario, play
 from scenario.session import Session
 from scenario.stage import TAKEOVER_SECONDS, Stage, bad_paths, wait_paths, wait_whole
 from scenario.wait import until
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(140)]
 
 _LUNS = "hadb:storage:luns"
 # The lab's name of the database's LUN, and by how many bytes the array enlarges it.

@@ -15,6 +15,8 @@ from hadb_core.orch.proofs import TOPICS
 from scenario.lab import CHECKOUT, Lab
 from scenario.session import Session, up
 
+pytestmark = [pytest.mark.faults, pytest.mark.position(150)]
+
 _SECONDS = 1800
 
 

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 import debs
@@ -19,6 +20,8 @@ from scenario.lab import ORCHESTRATION_SECONDS, Lab
 from scenario.session import Session
 from scenario.stage import clean_up, wait_whole
 from scenario.wait import until
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(120)]
 
 _HOWTO = Path(__file__).parents[2] / "docs/howto"
 _EXPORTERS = {

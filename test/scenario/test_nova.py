@@ -7,6 +7,8 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
+
 from hadb_core import files
 from hadblab.run import run
 from scenario.client import client_log, conductor
@@ -15,6 +17,8 @@ from scenario.session import Session
 from scenario.stage import wait_whole
 from scenario.verdict.invariants import no_client_hangs
 from scenario.wait import until
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(90)]
 
 # The Makefile puts it beside the tests' own Python.
 _NOVA = Path(sys.prefix).with_name("venv-nova") / "bin"

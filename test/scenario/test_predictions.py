@@ -37,6 +37,8 @@ from scenario.lab import Lab, document
 from scenario.session import Session
 from scenario.stage import wait_whole
 
+pytestmark = [pytest.mark.faults, pytest.mark.position(80)]
+
 STAGES = ("blank", "half-built", "converged", "drifted")
 # Seconds. No run of the formula may cost a client more than a commit that two busy cores delay.
 _UNDISTURBED = 3.0

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+import pytest
 import yaml
 
 from hadblab import ssh
@@ -15,6 +16,8 @@ from scenario.lab import Lab, document
 from scenario.session import Session
 from scenario.stage import wait_whole
 from scenario.wait import until
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(110)]
 
 _PAGE = Path(__file__).parents[2] / "docs/howto/monitoring.md"
 _CHAT = "https://chat.example.com"

@@ -36,6 +36,8 @@ from scenario.secrets.watch import Watch
 from scenario.session import Session
 from scenario.stage import wait_whole
 
+pytestmark = [pytest.mark.faults, pytest.mark.position(20)]
+
 _MOVES = (
     Scenario("secrets watched in a switchover", switch_over, budget=FAILOVER),
     Scenario("secrets watched in a fencing", freeze_active, fenced=("active",), budget=FAILOVER),

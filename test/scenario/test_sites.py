@@ -21,6 +21,8 @@ from scenario.session import build, down
 from scenario.sites import Played, Site
 from scenario.wait import until
 
+pytestmark = pytest.mark.sites
+
 _FAULTS = (
     Scenario("power cut", faults.power_off_active, fenced=("active",), budget=FAILOVER),
     Scenario("frozen node", faults.freeze_active, fenced=("active",), budget=FAILOVER),

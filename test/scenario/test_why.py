@@ -5,7 +5,11 @@ from __future__ import annotations
 import json
 from dataclasses import asdict
 
+import pytest
+
 from scenario import causes, results
+
+pytestmark = [pytest.mark.faults, pytest.mark.position(50)]
 
 
 def test_why_names_nine_causes_of_ten() -> None:

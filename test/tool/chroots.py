@@ -13,6 +13,9 @@ import shutil
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Any
+
+import pytest
 
 MIRROR = "http://deb.debian.org/debian"
 # Debian 13 split fence-agents into one package per agent; the whole set would be 100 MB of clouds' SDKs.
@@ -25,14 +28,21 @@ FENCE_AGENTS: Mapping[str, str] = {
 SERVERS: Mapping[str, str] = {"bookworm": "mariadb", "trixie": "mariadb", "sid": "mysql"}
 BACKUP: Mapping[str, tuple[str, ...]] = {"mariadb": ("mariadb-backup",)}
 SUITES = tuple(SERVERS)
-# Whether this is `make faults`.
-EVERYWHERE = os.environ.get("HADB_FAULTS") == "all"
-# Where the cluster's own programs and the slow cases of servers are tried: `make test` has the time for one release.
-AFFORDED = SUITES if EVERYWHERE else ("trixie",)
+
+
+def in_faults(*values: object) -> list[Any]:
+    """Return parameters for a test that only `make faults` runs it with."""
+    return [pytest.param(value, marks=pytest.mark.faults) for value in values]
+
+
+# Where the cluster's own programs and the slow cases of servers are tried: `make test-all` has the time for one release.
+WITH_MARIADB = [*in_faults("bookworm"), "trixie"]
+AFFORDED = [*WITH_MARIADB, *in_faults("sid")]
 # With which resource agents: the stock ones are the same for hadb on every release.
-AGENTS = [(suite, "hadb") for suite in AFFORDED] + ([("trixie", "stock")] if EVERYWHERE else [])
+_SID_AND_STOCK = in_faults(("sid", "hadb"), ("trixie", "stock"))
+AGENTS = [*in_faults(("bookworm", "hadb")), ("trixie", "hadb"), *_SID_AND_STOCK]
 # Who reads the CIB as a file: always Pacemaker 2 as well as 3.
-CIB_READERS = sorted({*AGENTS, ("bookworm", "hadb")})
+CIB_READERS = [("bookworm", "hadb"), ("trixie", "hadb"), *_SID_AND_STOCK]
 BUILD_SECONDS = 1200
 
 _PACKAGES = (

@@ -10,26 +10,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from chroots import EVERYWHERE
 from database_agent import Database
 from database_chroot import Node, small
 
-# Corosync, BMCs and agents give up within seconds, and a server is to be caught in the middle of a start.
-_TIMED = (
-    "test_agent_", "test_cib_cluster", "test_corosync_membership", "test_database_instance", "test_drain",
-    "test_fence_hadb", "test_ipmi_fencing", "test_quorum_device", "test_redfish", "test_reservation_agents",
-    "test_resource_agents", "test_tickle",
-)  # fmt: skip
-_LATER = pytest.mark.skipif(
-    not EVERYWHERE, reason="MySQL and Debian unstable: `make faults`, or HADB_FAULTS=all"
-)
-
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.path.name.startswith(_TIMED):
-        item.add_marker("timed")
+    """Leave MySQL and Debian unstable to `make faults`."""
     if hasattr(item, "callspec") and "sid" in item.callspec.params.values():
-        item.add_marker(_LATER)
+        item.add_marker("faults")
 
 
 @pytest.fixture(scope="session")

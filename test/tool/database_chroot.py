@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import measured
 from chroots import SERVERS, chroot
 
 from hadb_core.database import db_config
@@ -149,7 +150,7 @@ class Node:
     ) -> Any:
         """Return what a function of an execution module answers; :class:`Failed` carries a ``HadbError``."""
         order = self.order(function, kind, *args, test=test, **kwargs)
-        done = self.run(["python3", "/mnt/test/tool/database_driver.py"], order, check=False)
+        done = self.run([*measured.python(function), "/mnt/test/tool/database_driver.py"], order, check=False)
         if done.returncode:
             raise AssertionError(done.stderr)
         answer = json.loads(done.stdout)

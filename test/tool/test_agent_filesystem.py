@@ -24,6 +24,8 @@ from agent_chroot import (
     wait_until,
 )
 
+pytestmark = pytest.mark.timed
+
 
 class Mounted(Agents):
     """An ext4 image on a loop device, with a mount namespace in which the agent mounts it."""

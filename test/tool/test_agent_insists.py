@@ -8,6 +8,8 @@ import pytest
 from agent_chroot import NOT_RUNNING, SUCCESS, environment, wait_until
 from database_agent import Database
 
+pytestmark = pytest.mark.timed
+
 # Captured from Pacemaker 3.0.0: the clock was an hour early when the server started, then right; then the server hung.
 CLOCK_PUT_BACK = Path(__file__).parents[1] / "unit/pacemaker/fixtures/lrm-clock_put_back-3.0.0.xml"
 

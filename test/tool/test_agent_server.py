@@ -23,6 +23,8 @@ from agent_chroot import (
 from chroots import SERVERS
 from database_agent import MADE_FOR, Database
 
+pytestmark = pytest.mark.timed
+
 
 @pytest.mark.parametrize("db", sorted(SERVERS), indirect=True)
 def test_a_server_is_started_asked_and_stopped(db: Database) -> None:

@@ -10,16 +10,14 @@ import subprocess
 
 import pytest
 from backup_site import FORMAT_1, PATIENCE, PLACE, Site, tick
-from chroots import AFFORDED, EVERYWHERE, SERVERS
+from chroots import AFFORDED, WITH_MARIADB, in_faults
 from database_chroot import Failed
 from scenario.wait import until
 
-# The other tests restore with the newer MariaDB, so `make test` gives this one the older.
-every_server = pytest.mark.parametrize("site", sorted(SERVERS) if EVERYWHERE else ["bookworm"], indirect=True)
+# The other tests restore with the newer MariaDB, so `make test-all` gives this one the older.
+every_server = pytest.mark.parametrize("site", ["bookworm", *in_faults("sid", "trixie")], indirect=True)
 any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
-mariadb = pytest.mark.parametrize(
-    "site", [one for one in AFFORDED if SERVERS[one] == "mariadb"], indirect=True
-)
+mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
 
 
 @pytest.fixture
@@ -308,9 +306,7 @@ def test_a_restore_that_fails_or_is_killed_leaves_the_old_data_serving(site):
 
 
 @mariadb
-@pytest.mark.parametrize(
-    "kind", ["absolute paths", *(["binlogs elsewhere", "encrypted"] if EVERYWHERE else [])]
-)
+@pytest.mark.parametrize("kind", ["absolute paths", *in_faults("binlogs elsewhere", "encrypted")])
 def test_sites_with_other_settings_are_restored_twice(site, kind):
     (site.work / "etc/keys").write_text(f"1;{'ab' * 32}\n")
     subprocess.run(["install", "-d", "-o", str(site.uid), site.work / "dbmnt/logs"], check=True)

@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from chroots import AGENTS
+from chroots import AFFORDED
 from cib_cluster import Cluster
 from cib_document import document
 from joined_module import pacemaker
@@ -31,7 +31,7 @@ rsc_defaults resource-stickiness=1000
 OLD = ("db-lvm-p", "db-fs-p", "nova-ip-p", "db-mysql-p")
 
 
-@pytest.mark.parametrize("suite", sorted({suite for suite, _ in AGENTS}))
+@pytest.mark.parametrize("suite", AFFORDED)
 def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
     suite: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -19,6 +19,8 @@ from hadb_core.pacemaker import cib_merge
 from hadb_core.pacemaker.cib_wanted import wanted
 from support import load
 
+pytestmark = pytest.mark.timed
+
 SETTLE = 120
 
 

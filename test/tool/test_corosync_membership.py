@@ -18,10 +18,13 @@ from hadb_core.corosync import corosync_conf, corosync_wanted
 from hadb_core.effects import attributes
 from hadb_core.errors import CommandFailed, Refused
 
-pytestmark = pytest.mark.skipif(
-    not shutil.which("mmdebstrap") or os.geteuid() != 0,
-    reason="needs root, mmdebstrap and network namespaces",
-)
+pytestmark = [
+    pytest.mark.timed,
+    pytest.mark.skipif(
+        not shutil.which("mmdebstrap") or os.geteuid() != 0,
+        reason="needs root, mmdebstrap and network namespaces",
+    ),
+]
 
 SETTINGS = {"port": 5405, "token": 1000, "crypto_cipher": "aes256", "crypto_hash": "sha256"}
 KEY = bytes(range(256))

@@ -17,6 +17,8 @@ from database_chroot import Failed, Node, small
 
 from hadb_core.pillar import account_faults
 
+pytestmark = pytest.mark.timed
+
 SECRET = "s3cr'et\\\"#ä ;`$(x)"
 KEY = "hadb:database:accounts:nova:password"
 

@@ -12,6 +12,8 @@ from scenario.wait import until
 
 from hadb_core.monitor import judge, server
 
+pytestmark = pytest.mark.timed
+
 
 @pytest.fixture(params=sorted(SERVERS))
 def site(request, tmp_path, templates):

@@ -21,6 +21,7 @@ from hadb_core import files
 from support import ROOT
 
 pytestmark = [
+    pytest.mark.timed,
     pytest.mark.skipif(
         not shutil.which("ipmi_sim") or not shutil.which("ipmitool"), reason="needs openipmi and ipmitool"
     ),

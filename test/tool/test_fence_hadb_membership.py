@@ -14,10 +14,13 @@ from corosync_pair import NODES, Pair, pair, until
 from hadb_core.corosync import corosync_conf, corosync_wanted
 from support import ROOT
 
-pytestmark = pytest.mark.skipif(
-    not shutil.which("mmdebstrap") or os.geteuid() != 0,
-    reason="needs root, mmdebstrap and network namespaces",
-)
+pytestmark = [
+    pytest.mark.timed,
+    pytest.mark.skipif(
+        not shutil.which("mmdebstrap") or os.geteuid() != 0,
+        reason="needs root, mmdebstrap and network namespaces",
+    ),
+]
 
 SETTINGS = {"port": 5405, "token": 1000, "crypto_cipher": "aes256", "crypto_hash": "sha256"}
 PROGRAMS = {

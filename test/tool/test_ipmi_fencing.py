@@ -22,6 +22,7 @@ from hadb_core.fencing.ipmi_answers import same_machine
 from support import ROOT, load
 
 pytestmark = [
+    pytest.mark.timed,
     pytest.mark.skipif(
         not shutil.which("ipmi_sim") or not shutil.which("ipmitool"), reason="needs openipmi and ipmitool"
     ),

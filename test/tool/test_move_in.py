@@ -8,7 +8,6 @@ import sys
 from pathlib import Path
 
 import pytest
-from chroots import EVERYWHERE
 from database_chroot import Node, database
 
 from documents import ROOT
@@ -17,7 +16,8 @@ NOVA = Path(sys.prefix).with_name("venv-nova") / "bin"
 PAGE = (ROOT / "docs/howto/move-in.md").read_text(encoding="utf-8")
 OLD, NEW = "127.0.7.51", "127.0.7.50"
 
-pytestmark = pytest.mark.skipif(not EVERYWHERE, reason="Nova is installed by `make faults`")
+# Nova is installed by `make faults`.
+pytestmark = pytest.mark.faults
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from joined_module import corosync, joined
 
 from hadb_core.corosync import corosync_conf, corosync_wanted, quorum
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 
 ADDRESS, KEY = "10.40.0.30", bytes(range(256))
 SETTINGS = {"port": 5405, "token": 1000, "consensus": 250, "crypto_cipher": "aes256", "crypto_hash": "sha256"}

@@ -23,7 +23,7 @@ from hadb_core.pacemaker import cib_fencing
 from hadblab import redfish_bmc
 from support import load
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 
 ADDRESS, USER, SECRET = "127.0.6.44", "hadb", "tool-test-redfish"
 

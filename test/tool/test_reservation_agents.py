@@ -20,6 +20,8 @@ from fence_agent import result
 
 from support import ROOT
 
+pytestmark = pytest.mark.timed
+
 FILES = ROOT / "hadb/files"
 HOST, OWN, OTHER = os.uname().nodename, "0x6861646200000001", "0x6861646200000002"
 KEYS = f"{HOST}={OWN} peer={OTHER}"

@@ -27,14 +27,15 @@ from agent_chroot import (
     loop_device,
     wait_until,
 )
-from chroots import AFFORDED
+from chroots import WITH_MARIADB
+
+pytestmark = pytest.mark.timed
 
 ALL = ("lvm", "filesystem", "address", "server")
-SUITES = [suite for suite in AFFORDED if suite != "sid"]
 HOST = os.uname().nodename
 
 
-@pytest.fixture(params=SUITES)
+@pytest.fixture(params=WITH_MARIADB)
 def agents(request: pytest.FixtureRequest, tmp_path: Path) -> Agents:
     return Agents(request.param, tmp_path)
 
@@ -114,7 +115,7 @@ class Volumes(Agents):
         return done.stdout.strip()
 
 
-@pytest.fixture(params=SUITES)
+@pytest.fixture(params=WITH_MARIADB)
 def volumes(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Volumes]:
     made = Volumes(request.param, tmp_path)
     yield made
@@ -236,7 +237,7 @@ while True:
 """
 
 
-@pytest.fixture(params=SUITES)
+@pytest.fixture(params=WITH_MARIADB)
 def network(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Agents]:
     """A network namespace with ``nic0``, whose cable ends at ``peer0``."""
     space = Space("--net")

@@ -16,7 +16,7 @@ from scenario.wait import until
 
 from hadb_core.monitor import clients, packets
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 _NEW_NETWORK = 0x40000000
 _MAC = "02:00:00:00:00:50"
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from hypothesis import HealthCheck, settings
 
-# `make test` gives these tests only the processor time that the lab leaves.
 # The same code gets the same examples on every machine.
 settings.register_profile(
     "patient",

@@ -3,20 +3,16 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from hadblab import machine
 from hadblab.errors import LabError
 from hadblab.run import run as run_command
 from hadblab.rundir import RunDir
 from hadblab.topology import Topology
 
 HOST_PACKAGES = Path(__file__).resolve().parent.parent / "host-packages.txt"
-_TUN = Path("/dev/net/tun")
-_GIB = 1 << 30
-# Images of one distribution with what they are made from, and one lab's overlays.
-_DISK_BYTES = 12 * _GIB
 # A node touches about half of the memory that it is given.
 _TOUCHED = 0.6
 
@@ -27,7 +23,7 @@ def check(run: RunDir, topology: Topology) -> None:
     :raises PreflightError: with every reason why it cannot.
     """
     checks: tuple[Callable[[], Iterator[str]], ...] = (
-        _root, _tun, lambda: _memory(topology), lambda: _disk(run.home), _packages, _namespaces, lambda: _crowd(run),
+        lambda: machine.obstacles(run.home), lambda: _memory(topology), _packages, _namespaces, lambda: _crowd(run),
     )  # fmt: skip
     reasons = [reason for look in checks for reason in look()]
     if reasons:
@@ -45,31 +41,12 @@ class PreflightError(LabError):
         self.reasons = reasons
 
 
-def _root() -> Iterator[str]:
-    if os.geteuid() != 0:
-        yield "must be run as root: it makes network namespaces"
-
-
-def _tun() -> Iterator[str]:
-    try:
-        os.close(os.open(_TUN, os.O_RDWR))
-    except OSError as error:
-        yield f"{_TUN}: {error.strerror}: nodes get their network cards from it"
-
-
 def _memory(topology: Topology) -> Iterator[str]:
     wanted = sum(node.memory_mib for node in topology.nodes.values()) * _TOUCHED / 1024
     lines = dict(line.split(":") for line in Path("/proc/meminfo").read_text().splitlines())
     free = int(lines["MemAvailable"].split()[0]) / (1 << 20)
     if free < wanted:
         yield f"needs about {wanted:.1f} GiB of memory, {free:.1f} GiB are free"
-
-
-def _disk(home: Path) -> Iterator[str]:
-    existing = next(path for path in (home, *home.parents) if path.exists())
-    free = shutil.disk_usage(existing).free
-    if free < _DISK_BYTES:
-        yield f"{existing}: needs {_DISK_BYTES / _GIB:.0f} GiB of disk, {free / _GIB:.1f} GiB are free"
 
 
 def _packages() -> Iterator[str]:

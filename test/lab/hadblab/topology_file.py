@@ -5,15 +5,20 @@ from __future__ import annotations
 import ipaddress
 import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
-
-import tomllib
 
 from hadblab.errors import LabError
 from hadblab.tables import Table
 from hadblab.topology import Bmc, Interface, Iscsi, Lun, Network, Node, Topology
 from hadblab.topology_rules import cross_check
+
+if sys.version_info >= (3, 11):
+    import tomllib
+else:
+    # Only `make check` comes here, and pytest brings tomli.
+    import tomli as tomllib
 
 # Interface names on this machine are NODE.NETWORK, and Linux allows 15 characters.
 _NODE_NAME = r"[a-z][a-z0-9]{0,7}"

@@ -139,15 +139,15 @@ def salt_during_failover(stage: Stage) -> None:
 
 
 SCENARIOS = (
-    Scenario("server killed", kill_server, budget=FAILOVER, explained=("db-server",), cases=("D1",)),
-    Scenario("planned switchover", switch_over, budget=FAILOVER),
-    Scenario("one heartbeat cable cut", cut_one_cable, cases=("N1",)),
+    Scenario("server killed", kill_server, budget=FAILOVER, explained=("db-server",), cases=("D1",), tier="nightly"),
+    Scenario("planned switchover", switch_over, budget=FAILOVER, tier="smoke"),
+    Scenario("one heartbeat cable cut", cut_one_cable, cases=("N1",), tier="nightly"),
     Scenario("both heartbeat cables cut", cut_both_cables, fenced=("passive",), cases=("N2", "F5")),
-    Scenario("active powered off", power_off_active, fenced=("active",), budget=FAILOVER, cases=("A1", "S12")),
-    Scenario("active frozen", freeze_active, fenced=("active",), budget=FAILOVER, cases=("A5",)),
-    Scenario("one storage path of the active lost", cut_one_path, budget=LOST_PATH, cases=("S6",)),
-    Scenario("all storage paths of the active lost", cut_all_paths, fenced=("active",), budget=CUT_OFF, cases=("S1",)),
-    Scenario("passive powered off", power_off_passive, fenced=("passive",), cases=("A2",)),
+    Scenario("active powered off", power_off_active, fenced=("active",), budget=FAILOVER, cases=("A1", "S12"), tier="smoke"),
+    Scenario("active frozen", freeze_active, fenced=("active",), budget=FAILOVER, cases=("A5",), tier="smoke"),
+    Scenario("one storage path of the active lost", cut_one_path, budget=LOST_PATH, cases=("S6",), tier="nightly"),
+    Scenario("all storage paths of the active lost", cut_all_paths, fenced=("active",), budget=CUT_OFF, cases=("S1",), tier="nightly"),
+    Scenario("passive powered off", power_off_passive, fenced=("passive",), cases=("A2",), tier="nightly"),
     Scenario("salt applied during a failover", salt_during_failover, fenced=("active",), budget=FAILOVER, cases=("M1", "M2")),
     Scenario("both powered off and back", power_off_both, budget=COLD_START, cases=("A11", "C7")),
 )

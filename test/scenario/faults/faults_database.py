@@ -173,14 +173,14 @@ def _sql(stage: Stage, node: str, text: str, password: str = "") -> str:
 
 
 SCENARIOS = (
-    Scenario("server hung", hang_server, budget=FAILOVER, explained=("db-server",), cases=("D2",)),
-    Scenario("server hangs when it is to stop", hang_at_stop, budget=FAILOVER, explained=("db-server",), cases=("D3",)),
-    Scenario("server killed again and again", crash_again_and_again, budget=FAILOVER, explained=("db-server",), cases=("D4",)),
+    Scenario("server hung", hang_server, budget=FAILOVER, explained=("db-server",), cases=("D2",), tier="nightly"),
+    Scenario("server hangs when it is to stop", hang_at_stop, budget=FAILOVER, explained=("db-server",), cases=("D3",), tier="nightly"),
+    Scenario("server killed again and again", crash_again_and_again, budget=FAILOVER, explained=("db-server",), cases=("D4",), tier="nightly"),
     Scenario("power cut with a full redo log", take_over_full_redo_log, fenced=("active",), budget=_RECOVERY, cases=("D5",)),
     Scenario("server refuses to start", refuse_to_start, budget=FAILOVER, explained=("db-server",), cases=("D6",)),
     Scenario("no connection left", use_up_connections, budget=FAILOVER, cases=("D7",)),
     Scenario("passwords changed in the server", change_passwords, cases=("D8",)),
-    Scenario("data directory full", fill_data_directory, budget=FAILOVER, explained=("db-server",), cases=("D9",)),
+    Scenario("data directory full", fill_data_directory, budget=FAILOVER, explained=("db-server",), cases=("D9",), tier="nightly"),
     Scenario("killed in a huge transaction", crash_in_huge_transaction, budget=FAILOVER, explained=("db-server",), cases=("D10",)),
-    Scenario("second server started on the passive", start_a_second_server, cases=("D11",)),
+    Scenario("second server started on the passive", start_a_second_server, cases=("D11",), tier="nightly"),
 )

@@ -11,6 +11,7 @@ import pytest
 from hadblab import share
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 @pytest.mark.skipif(not Path("/proc/self/autogroup").exists(), reason="this kernel has no autogroups")
 def test_sessions_in_the_labs_network_get_the_greater_share_and_no_others() -> None:
     beside = subprocess.Popen(["sleep", "60"], start_new_session=True)

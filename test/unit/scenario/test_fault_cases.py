@@ -27,12 +27,8 @@ def test_there_are_73_cases_and_scenarios_and_tests_play_nothing_else() -> None:
     assert {case for cases in TESTS.values() for case in cases} <= set(CASES)
 
 
-def test_make_test_plays_every_scenario_that_is_named_for_it() -> None:
-    assert {one.name for one in scenarios.FIRST} > scenarios.ALSO
-
-
-def test_make_test_plays_at_least_30_cases() -> None:
-    played = {case for one in scenarios.FIRST for case in one.cases} | {case for cases in TESTS.values() for case in cases}
+def test_make_test_all_plays_at_least_30_cases() -> None:
+    played = {case for one in SCENARIOS if one.tier != "faults" for case in one.cases} | {case for cases in TESTS.values() for case in cases}
     assert len(played) >= 30
 
 

@@ -9,7 +9,6 @@ from pathlib import Path
 from unittest.mock import MagicMock
 
 import pytest
-import tomllib
 from scenario.formula.salt_calls import Answer
 from scenario.functions.function_call import (
     ACTIVE,
@@ -31,6 +30,8 @@ from scenario.functions.function_table import (
     CALLS,
 )
 from scenario.lab import Lab
+
+from hadblab import topology_file
 
 ROOT = Path(__file__).resolve().parents[3]
 FOLDERS = {MODULES: "_modules", STATES: "_states", RUNNERS: "_runners"}
@@ -128,7 +129,7 @@ def _fulfils(call: Call, answer: object) -> bool:
 
 
 def test_the_spare_lun_is_the_labs() -> None:
-    luns = tomllib.loads((ROOT / "test/lab/topology.toml").read_text(encoding="utf-8"))["luns"]
+    luns = topology_file.load(ROOT / "test/lab/topology.toml")["luns"]
     assert f"36001405{luns[1]['serial'][:25]}" == SPARE
     assert SPARE not in [lun["wwid"] for lun in Lab().storage["luns"]]
 
