@@ -1,59 +1,68 @@
-"""hadb's modules as a Python package: beside a file root without them a pair is built from blank."""
+"""A master and two minions that have hadb from the wheel alone build a working database."""
 
 from __future__ import annotations
 
-import shutil
-import sys
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
+import packaged
 import pytest
 
 from hadblab import ssh
 from hadblab.image_salt import PREFIX
-from hadblab.run import run
 from scenario.formula import released
-from scenario.formula.salt_result import failed, orchestration
-from scenario.lab import CHECKOUT, Lab, document
-from scenario.session import Session
+from scenario.formula.interrupt import wait_minions
+from scenario.lab import VERB_SECONDS, Lab, document
+from scenario.session import Session, build
 from scenario.stage import wait_whole
 
-_BUILT = 600  # s for pip to fetch setuptools and to build
+pytestmark = [pytest.mark.faults, pytest.mark.position(130)]
+
+_MASTER = "salt"
+_PIP = f"{PREFIX}/bin/pip"
+_LAB_CONFIG = "/etc/salt/master.d/lab.conf"
 
 
 @pytest.fixture
-def packaged(blank: Lab, session: Session, tmp_path: Path) -> Iterator[Lab]:
-    """The lab with the package on every machine, and a formula folder that has the SLS alone."""
-    # Of a copy, as setuptools leaves its work beside what it builds.
-    source = shutil.copytree(
-        CHECKOUT, tmp_path / "source", ignore=shutil.ignore_patterns(".*", "build", "test", "docs")
-    )
-    run(
-        [sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", tmp_path, source],
-        timeout=_BUILT,
-    )
-    (wheel,) = tmp_path.glob("*.whl")
-    shutil.copytree(CHECKOUT / "hadb", tmp_path / "formula/hadb")
+def without_checkout(blank: Lab, session: Session, tmp_path: Path) -> Iterator[Lab]:
+    """A blank lab whose master has no file root and nothing of hadb. A snapshot undoes that afterwards."""
     session.touched()
-    for machine in ("salt", *blank.nodes):
-        ssh.send(blank.run, machine, wheel.read_bytes(), "install", "/dev/stdin", f"/root/{wheel.name}")
-        blank.ask(
-            machine, f"{PREFIX}/bin/pip install --quiet --no-index --no-deps /root/{wheel.name}", timeout=120
-        )
-    for node in blank.nodes:
-        blank.ask(node, "systemctl restart salt-minion")
-    try:
-        with released.in_place(tmp_path / "formula"):
-            yield blank
-    finally:
-        blank.ask("salt", f"{PREFIX}/bin/pip uninstall --quiet --yes hadb-formula", timeout=120)
+    empty = tmp_path / "empty"
+    empty.mkdir()
+    with released.in_place(empty):
+        # The front end pushes the empty folder in the checkout's place before it runs Salt.
+        blank.verb("salt-run", "test.arg")
+        # Salt reads the lab's file after the manual's, so its file_roots would win.
+        settings = json.loads(blank.ask(_MASTER, f"cat {_LAB_CONFIG}").stdout)
+        del settings["file_roots"]
+        ssh.send(blank.run, _MASTER, json.dumps(settings).encode(), "tee", _LAB_CONFIG)
+        blank.ask(_MASTER, "rm -rf /var/cache/salt/master/extmods")
+        yield blank
 
 
-def test_a_package_takes_the_place_of_synced_modules(packaged: Lab) -> None:
-    steps = orchestration(document(packaged.orchestrate()))
-    assert not failed(steps), failed(steps)
-    wait_whole(packaged)
-    told = document(packaged.verb("salt", "--out=json", "--static", "db*", "hadb.version"))
-    assert {
-        node: "/saltext/hadb/" in version["module_path"] for node, version in told.items()
-    } == dict.fromkeys(packaged.nodes, True)
+def test_the_wheel_alone_builds_a_database(without_checkout: Lab, session: Session, tmp_path: Path) -> None:
+    lab = without_checkout
+    wheel = packaged.build_wheel(tmp_path)
+    for machine in (_MASTER, *lab.nodes):
+        ssh.send(lab.run, machine, wheel.read_bytes(), "install", "/dev/stdin", f"/root/{wheel.name}")
+        lab.ask(machine, f"{_PIP} install --quiet --no-index /root/{wheel.name}", timeout=VERB_SECONDS)
+    for node in lab.nodes:
+        lab.ask(node, "systemctl restart salt-minion", timeout=VERB_SECONDS)
+    lab.ask(_MASTER, packaged.master_step(_PIP), timeout=VERB_SECONDS)
+    wait_minions(lab)
+    served = document(lab.verb("salt-run", "--out=json", "fileserver.file_list"))
+    assert set(served) == packaged.formula_files()
+
+    build(lab)
+
+    wait_whole(lab)
+    active = lab.status(lab.nodes[0]).home("db-server")
+    assert active, "the database runs on no node"
+    assert "nova" in lab.ask(active, "mariadb --execute 'SHOW DATABASES'").stdout.split()
+    versions = document(lab.verb("salt", "--out=json", "--static", "db*", "hadb.version"))
+    for node in lab.nodes:
+        assert "/site-packages/saltext/hadb/" in versions[node]["module_path"], versions
+        assert versions[node]["core_path"].endswith("/site-packages/hadb_core"), versions
+    # A later run with HADB_SCENARIO_KEEP=1 would take a healthy cluster for one built from the checkout.
+    session.blank()
