@@ -62,7 +62,9 @@ class Machine:
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return packaged.build_wheel(tmp_path_factory.mktemp("wheel"))
+    """The wheel, from a build that sees Salt's pinned dependencies in spite of pip's isolation."""
+    builder = Machine(tmp_path_factory.mktemp("builder"))
+    return packaged.build_wheel(builder.home, builder.python)
 
 
 @pytest.fixture(scope="module")

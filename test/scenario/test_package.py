@@ -59,7 +59,7 @@ def test_the_wheel_alone_builds_a_database(without_checkout: Lab, session: Sessi
     wait_whole(lab)
     active = lab.status(lab.nodes[0]).home("db-server")
     assert active, "the database runs on no node"
-    assert "nova" in lab.ask(active, "mariadb --execute 'SHOW DATABASES'").stdout.split()
+    assert "glance" in lab.ask(active, "mariadb --execute 'SHOW DATABASES'").stdout.split()
     versions = document(lab.verb("salt", "--out=json", "--static", "db*", "hadb.version"))
     for node in lab.nodes:
         assert "/site-packages/saltext/hadb/" in versions[node]["module_path"], versions
