@@ -26,6 +26,9 @@ def _hook(event, args):
         if len(words) > 2 and words[1] == "-c":
             # What a shell is to run first is what was meant.
             names += words[2].split()[:1]
+    elif event == "os.posix_spawn" and sys._getframe(1).f_globals["__name__"] == "subprocess":
+        # How Popen, which is counted above, starts some programs.
+        return
     elif event in ("os.posix_spawn", "os.exec"):
         names = [args[0]]
     elif event == "os.system":

@@ -135,7 +135,8 @@ def main():
     asked = json.load(sys.stdin)
     watcher = Watcher(Needles(asked["canaries"]))
     # The machine may be busy building a database: looking on must not wait for that.
-    os.nice(-15)
+    if os.geteuid() == 0:
+        os.nice(-15)
     began = then = time.monotonic()
     watcher.begin(began)
     looks, gap = 0, 0.0

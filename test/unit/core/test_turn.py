@@ -62,9 +62,10 @@ def test_a_lock_of_another_user_is_told_with_its_owner(tmp_path, monkeypatch):
     with refused(
         Refused,
         snapshot(
-            "the lock {tmp}/lock cannot be opened by root: {tmp}/lock belongs to root. What to do: `chown root {tmp}/lock`, then run this again"
+            "the lock {tmp}/lock cannot be opened by {user}: {tmp}/lock belongs to {user}. What to do: `chown {user} {tmp}/lock`, then run this again"
         ),
         tmp=tmp_path,
+        user=tmp_path.owner(),
     ):
         turn.take(tmp_path / "lock", 0)
 

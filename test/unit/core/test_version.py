@@ -34,6 +34,7 @@ def test_the_copies_are_current(name: str) -> None:
 def test_the_version_is_typed_nowhere_else() -> None:
     whole = re.compile(rf"(?<![\d.]){re.escape(VERSION)}(?!\.?\d)")
     files = [path for pattern in SEARCHED for path in ROOT.glob(pattern) if path.is_file()]
+    files = [path for path in files if path.suffix != ".pyc"]
     found = [str(path.relative_to(ROOT)) for path in files for _ in whole.findall(path.read_text())]
     assert sorted(found) == sorted([tool.SOURCE, *tool.COPIES])
 

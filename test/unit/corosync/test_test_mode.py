@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import os
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -12,6 +13,8 @@ from joined_module import corosync
 
 from hadb_core.corosync import corosync_authkey, corosync_conf, corosync_wanted
 from support import load
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 NODES = {"db1": ["172.16.1.1"], "db2": ["172.16.1.2"]}
 SETTINGS = {"port": 5405, "token": 3000, "crypto_cipher": "aes256", "crypto_hash": "sha256"}

@@ -87,7 +87,8 @@ def test_what_the_server_accepted_is_asked_again_only_after_a_change_of_packages
 
 def test_every_fault_is_told_at_once_with_its_line_of_the_pillar(judged: Callable[..., list[str]]) -> None:
     server = Server(max_conections="unknown variable", sql_mode="unknown value")
-    assert judged(server.run_all) == snapshot(
+    faults = [fault.replace(f"user {getpass.getuser()} ", "user root ") for fault in judged(server.run_all)]
+    assert faults == snapshot(
         [
             "hadb:database:settings:log_bin: the server would not start with '/nosuch/bin': user root cannot write to directory /nosuch. Correct or remove this line",
             "hadb:database:settings:max-conections: the server would not start with '500': unknown variable 'max_conections'. Correct or remove this line",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import stat
 from pathlib import Path
 from typing import Any
@@ -10,6 +11,8 @@ import pytest
 from inline_snapshot import snapshot
 
 from support import load
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 ADDRESS, KEY = "10.20.0.101", "hadb:nodes:db1:bmc:password"
 OLD, NEW = "the-old-password", "the-new-password"
