@@ -85,7 +85,8 @@ def _deploy(test: bool = False, cluster: str | None = None) -> dict[str, Any]:
     return _failed(shown) if shown["result"] == "FAILED" else shown
 
 
-def watch(cluster: str | None = None) -> None:
+@_told
+def watch(cluster: str | None = None) -> dict[str, Any]:
     """
     Print what hadb does on the nodes as it happens, until interrupted; for a second terminal.
 
@@ -101,6 +102,7 @@ def watch(cluster: str | None = None) -> None:
     with hadb_watch.events(__opts__) as bus:
         minions = _minions(hadb_salt.functions(__opts__, cluster)) if cluster else ()
         hadb_watch.follow(bus, lambda _event: False, minions)
+    return {}
 
 
 @_told

@@ -112,7 +112,10 @@ def modules_synced(name, nodes):
           hadb.modules_synced:
             - nodes: {db1: db1.example.org, db2: db2.example.org}
     """
-    done = __salt__["hadb_master.prepare"](nodes)
+    try:
+        done = __salt__["hadb_master.prepare"](nodes)
+    except HadbError as error:
+        return _ret(name, False, str(error))
     if done["findings"]:
         return _ret(name, False, "\n".join(done["findings"]), done["changes"])
     return _ret(name, True, f"Both nodes have hadb {VERSION}", done["changes"])
@@ -230,13 +233,16 @@ def proven(name, proof, within=0):
             - proof: cluster
             - within: 180
     """
-    document = __salt__["hadb.document"]()
-    deadline = time.monotonic() + (0 if __opts__["test"] else within)
-    while True:
-        found = proofs.prove(proof, document, __salt__["hadb_master.facts"](proofs.TOPICS[proof]))
-        if not found or time.monotonic() > deadline:
-            break
-        time.sleep(_PAUSE)
+    try:
+        document = __salt__["hadb.document"]()
+        deadline = time.monotonic() + (0 if __opts__["test"] else within)
+        while True:
+            found = proofs.prove(proof, document, __salt__["hadb_master.facts"](proofs.TOPICS[proof]))
+            if not found or time.monotonic() > deadline:
+                break
+            time.sleep(_PAUSE)
+    except HadbError as error:
+        return _ret(name, False, str(error))
     if not found:
         return _ret(name, True, f"Check passed: {proof}")
     if __opts__["test"]:

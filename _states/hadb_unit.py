@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from hadb_core.errors import HadbError
 from hadb_core.process import run
 
 __virtualname__ = "hadb_unit"
@@ -61,7 +62,10 @@ def told(name: str) -> dict[str, Any]:
     """
     if not __opts__["test"]:
         # One that does not run reads it at its start.
-        run(__salt__["cmd.run_all"], ["systemctl", "kill", "--signal=HUP", name], answers=range(256))
+        try:
+            run(__salt__["cmd.run_all"], ["systemctl", "kill", "--signal=HUP", name], answers=range(256))
+        except HadbError as error:
+            return {"name": name, "result": False, "changes": {}, "comment": str(error)}
     return _well(name, f"{name} reads its configuration again")
 
 

@@ -3,7 +3,7 @@
 import contextlib
 from typing import Any
 
-from hadb_core.errors import CommandFailed
+from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.fencing import ipmi_passwords
 from hadb_core.fencing.ipmi_refusal import PASSWORD
 from hadb_core.outcome import carry_out, converge
@@ -40,7 +40,10 @@ def passwords_present(name: str, bmcs: dict[str, str]) -> dict[str, Any]:
         test=__opts__["test"],
         done=f"The password of every BMC is in {name}",
     )
-    kept = ipmi_passwords.refusals(_found(name, bmcs), bmcs, name) if ret["result"] is not False else []
+    try:
+        kept = ipmi_passwords.refusals(_found(name, bmcs), bmcs, name) if ret["result"] is not False else []
+    except HadbError as error:
+        kept = [str(error)]
     return ret | {"result": False, "comment": "\n".join(kept)} if kept else ret
 
 

@@ -7,11 +7,20 @@ readable sentence.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+# Salt prints only the message of a CommandExecutionError, and a traceback for any other exception. A Salt process has
+# loaded that class before it loads hadb. It is looked up, not imported, because the node's services run without Salt.
+if TYPE_CHECKING:
+    _Base = Exception
+else:
+    _Base = getattr(sys.modules.get("salt.exceptions"), "CommandExecutionError", Exception)
 
 
-class HadbError(Exception):
-    """Base of all errors that hadb raises on purpose."""
+class HadbError(_Base):
+    """Base of all errors that hadb raises on purpose; inside Salt, a ``CommandExecutionError``."""
 
 
 class CommandFailed(HadbError):
@@ -42,7 +51,8 @@ class NotStarted(CommandFailed):
 
     def __init__(self, argv: Sequence[str], why: str) -> None:
         super().__init__(argv, 127, err=why)
-        self.args = (f"cannot start `{' '.join(self.argv)}`: {why}",)
+        # Not `self.args`: Salt's class keeps copies of the message.
+        HadbError.__init__(self, f"cannot start `{' '.join(self.argv)}`: {why}")
 
 
 class Unreadable(HadbError):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from hadb_core.errors import CommandFailed
+from hadb_core.errors import CommandFailed, HadbError
 
 PASSWORD, ACCOUNT, CIPHER, PRIVILEGE, BUSY, SILENT = (
     "password",
@@ -54,8 +54,8 @@ class LoginFailed(CommandFailed):
         super().__init__(failed.argv, failed.code, failed.out, failed.err)
         self.cause = why or cause(failed.err)
         self.reason, self.remedy = explain(self.cause, account)
-        self.args = (
-            f"BMC {account['address']} of {account['node']}: {self.reason}. What to do: {self.remedy}",
+        HadbError.__init__(
+            self, f"BMC {account['address']} of {account['node']}: {self.reason}. What to do: {self.remedy}"
         )
 
 

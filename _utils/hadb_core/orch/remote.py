@@ -16,7 +16,9 @@ SILENT = "it did not answer; is its salt-minion running?"
 _TIMES, _LEAST = 2, 4.0
 # A node that has no cluster to look at answers at once, which says nothing of how long the other one needs.
 _LEAST_ALONE = 15.0
-# How Salt's tracebacks name hadb's own errors.
+# What a minion puts before the message of a CommandExecutionError, which hadb's own errors are.
+_REFUSAL = "ERROR: "
+# How tracebacks name hadb's own errors; minions with the modules of 1.0.0 or older answer with those.
 _OURS = re.compile(r"\bhadb_core\.[a-z_.]+(?=[A-Z]\w+(?:: |$))")
 # What Salt answers for a function that the minion does not have.
 _MISSING = re.compile(r"'(\w+\.\w+)' is not available\.")
@@ -125,7 +127,9 @@ def _host(minion: str) -> str:
 
 
 def _reason(text: Any) -> str:
-    """Return what an exception says: all of it when it is hadb's own, else the last line of its traceback."""
+    """Return what an exception says: all of it when it is a refusal, else the last line of its traceback."""
+    if str(text).startswith(_REFUSAL):
+        return str(text).removeprefix(_REFUSAL).strip() or "it gave no reason"
     *ours, said = _OURS.split(str(text).strip())
     if ours:
         return said.partition(": ")[2] or said
