@@ -7,6 +7,7 @@ import time
 import pytest
 
 from hadblab import ssh
+from scenario.at_once import of_each
 from scenario.client.writer import Writer
 from scenario.faults.faults import PIDS
 from scenario.formula import pillars
@@ -161,12 +162,15 @@ def _mount(lab: Lab) -> None:
     export = f"rm -rf {_EXPORT}/*; mkdir -p {_EXPORT}; echo '{_EXPORT} 10.20.0.0/24(rw,no_root_squash,no_subtree_check)' >/etc/exports"
     lab.ask(lab.array, f"{export}; systemctl start nfs-server && exportfs -r", timeout=_SECONDS)
     line = f"{_SERVER}:{_EXPORT} /backup nfs4 hard,nofail 0 0"
-    for node in lab.nodes:
+
+    def mount(node: str) -> None:
         lab.ask(node, "apt-get -qq update && apt-get -qq install nfs-common", timeout=_SECONDS)
         lab.ask(
             node,
             f"mountpoint -q /backup || {{ mkdir -p /backup; echo '{line}' >>/etc/fstab; mount /backup; sync; }}",
         )
+
+    of_each(lab.nodes, mount)
 
 
 def _apply(lab: Lab) -> None:
