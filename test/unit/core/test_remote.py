@@ -33,6 +33,11 @@ def test_of_several_faults_at_once_all_are_told():
     assert read(["m1"], {"m1": {"ret": ret, "retcode": 1}}).failed == {"m1": "one\ntwo"}
 
 
+@pytest.mark.parametrize("message", ["no", "one\ntwo", "see hadb_core.errors.Refused: there"])
+def test_a_refusal_is_reported_whole_and_without_the_prefix_of_the_minion(message):
+    assert read(["m1"], {"m1": {"ret": f"ERROR: {message}", "retcode": 1}}).failed == {"m1": message}
+
+
 def test_a_failure_without_a_word_is_one_too():
     assert read(["m1"], {"m1": {"ret": "", "retcode": 2}}).failed == snapshot({"m1": "it gave no reason"})
 
