@@ -14,7 +14,6 @@ from inline_snapshot import snapshot
 
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
-from refusal import refused
 from support import load
 
 CORE = Path(turn.__file__).parents[2]
@@ -59,15 +58,13 @@ def test_a_lock_of_another_user_is_told_with_its_owner(tmp_path, monkeypatch):
 
     (tmp_path / "lock").touch()
     monkeypatch.setattr(turn.os, "open", denied)
-    with refused(
-        Refused,
-        snapshot(
-            "the lock {tmp}/lock cannot be opened by {user}: {tmp}/lock belongs to {user}. What to do: `chown {user} {tmp}/lock`, then run this again"
-        ),
-        tmp=tmp_path,
-        user=tmp_path.owner(),
-    ):
-        turn.take(tmp_path / "lock", 0)
+    lock, user = tmp_path / "lock", tmp_path.owner()
+    with pytest.raises(Refused) as caught:
+        turn.take(lock, 0)
+    assert str(caught.value) == (
+        f"the lock {lock} cannot be opened by {user}: {lock} belongs to {user}. "
+        f"What to do: `chown {user} {lock}`, then run this again"
+    )
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import sys
 
 import pytest
 
@@ -59,8 +60,10 @@ def test_sha256_crypt_gives_the_specifications_example() -> None:
     assert db_password._sha256_crypt(key.encode(), salt.encode(), rounds) == wanted.encode()
 
 
+# By version: where Python has no `crypt`, the import can find Salt's module of that name.
+@pytest.mark.skipif(sys.version_info >= (3, 13), reason="Python 3.13 dropped the module crypt")
 def test_sha256_crypt_agrees_with_the_c_library() -> None:
-    crypt = pytest.importorskip("crypt", reason="Python 3.13 dropped it")
+    crypt = pytest.importorskip("crypt")
     for key, salt in (
         ("x", "abcdefghijklmnop"),
         ("ä" * 30, "zz"),
