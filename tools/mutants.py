@@ -40,7 +40,7 @@ pytest_add_cli_args_test_selection = {tests}
 pytest_add_cli_args = [{deselected}]
 """
 # They start a process of their own, which cannot run a mutant, or judge files that a mutant does not change.
-DESELECTED = ("test/unit/core/test_package_list.py", "test/unit/core/test_pillar_doc.py")
+DESELECTED = tuple(f"test/unit/core/test_{name}.py" for name in ("package_list", "pillar_doc", "version"))
 ALIVE = ("survived", "no tests")
 
 
