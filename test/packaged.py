@@ -26,7 +26,8 @@ def build_wheel(folder: Path, python: str | Path = sys.executable) -> Path:
 
 def formula_files() -> set[str]:
     """Return the names that a file server has for the files of hadb/, such as ``hadb/init.sls``."""
-    return {str(path.relative_to(ROOT)) for path in (ROOT / "hadb").rglob("*") if path.is_file()}
+    files = (path for path in (ROOT / "hadb").rglob("*") if path.is_file() and path.suffix != ".pyc")
+    return {str(path.relative_to(ROOT)) for path in files}
 
 
 def master_step(pip: str) -> str:

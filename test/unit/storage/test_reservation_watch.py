@@ -25,6 +25,8 @@ OWN, OTHER = "0x6861646200000001", "0x6861646200000002"
 def watching(monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     loader = importlib.machinery.SourceFileLoader("reservation_watch", str(FILE))
     module = importlib.util.module_from_spec(importlib.util.spec_from_loader(loader.name, loader))
+    # Bytecode would land in hadb/files, which masters serve and wheels pack.
+    monkeypatch.setattr("sys.dont_write_bytecode", True)
     loader.exec_module(module)
     monkeypatch.setattr(module, "LOOK", 0.02)
     monkeypatch.setattr(module, "AGAIN", 0.01)
