@@ -61,25 +61,25 @@ types: venv
 	for place in _beacons _modules _output _states _runners '_utils|tools|test'; do \
 	    test/newer types | grep -E "^($$place)/" | xargs -r $(VENV)/bin/mypy || exit 1; done
 
-unit: ## unit, render and loader tests with both Salts, and their coverage
-	@HADB_COVERAGE=1 $(STEPS) unit-new unit-old
+# With the files named, those that no test imports count too.
+SOURCES = $$(find $(PRODUCT) -name '*.py')
 
-# What acts on a real server or kernel is out of a unit test's reach. `make test-all` reports it with the rest.
-NOT_BY_UNIT_TESTS := */dbbackup*.py,*/hadb_core/backup/*,*/hadb_core/monitor/*,*/hadb_core/daemon.py
+unit: ## unit, render and loader tests with both Salts, and what they cover
+	@HADB_COVERAGE=1 $(STEPS) unit-new unit-old
+	$(VENV)/bin/coverage report --skip-covered $(SOURCES)
+
+MEASURE = $(if $(HADB_COVERAGE),--cov --cov-append --cov-report=)
 
 unit-new: venv
-ifdef HADB_COVERAGE
 	rm -rf build/coverage && mkdir -p build/coverage
-	$(VENV)/bin/pytest $(REPORT) -n 2 --dist loadfile test/unit test/render --cov --cov-report=
-	$(VENV)/bin/coverage report --omit='$(NOT_BY_UNIT_TESTS)' --format=total --fail-under=95
-else
-	$(VENV)/bin/pytest $(REPORT) -n 2 --dist loadfile test/unit test/render
-endif
+	$(VENV)/bin/pytest $(REPORT) $(MEASURE) -n 2 --dist loadfile test/unit test/render
 
-# The tool tests add what they measure in their chroots (test/tool/measured.py).
+# The node's services are measured only in part (docs/development.md), so the rest has a higher floor of its own.
+SERVICES := */dbbackup*.py,*/hadb_core/backup/*,*/hadb_core/monitor/*,*/hadb_core/daemon.py
+
 coverage: venv
-	$(VENV)/bin/coverage combine --quiet --append
-	$(VENV)/bin/coverage report --skip-covered --fail-under=90
+	$(VENV)/bin/coverage report --skip-covered --fail-under=90 $(SOURCES)
+	$(VENV)/bin/coverage report --omit='$(SERVICES)' --format=total --fail-under=95 $(SOURCES)
 
 harness: venv ## only the tests of the lab, the scenarios, the bench and what runs them
 	$(VENV)/bin/pytest $(REPORT) -n 2 --dist loadfile $(HARNESS)
@@ -119,11 +119,11 @@ TOOL_TIER ?= and not faults
 
 # Each stands alone, and goes to the worker that is free.
 untimed: venv host
-	$(VENV)/bin/pytest $(REPORT) -n 4 --dist load --maxschedchunk 1 test/tool -m 'not timed $(TOOL_TIER)'
+	$(VENV)/bin/pytest $(REPORT) $(MEASURE) -n 4 --dist load --maxschedchunk 1 test/tool -m 'not timed $(TOOL_TIER)'
 
 # They mostly wait, so four run at a time. Those of one file build on each other, and stay with one worker.
 timed: venv host
-	$(VENV)/bin/pytest $(REPORT) -n 4 --dist loadfile test/tool -m 'timed $(TOOL_TIER)'
+	$(VENV)/bin/pytest $(REPORT) $(MEASURE) -n 4 --dist loadfile test/tool -m 'timed $(TOOL_TIER)'
 
 tool-everywhere: $(NOVA)/.ready
 	@TOOL_TIER= $(STEPS) untimed timed

@@ -150,7 +150,7 @@ class Node:
     ) -> Any:
         """Return what a function of an execution module answers; :class:`Failed` carries a ``HadbError``."""
         order = self.order(function, kind, *args, test=test, **kwargs)
-        done = self.run([*measured.python(function), "/mnt/test/tool/database_driver.py"], order, check=False)
+        done = self.run([*measured.python(), "/mnt/test/tool/database_driver.py"], order, check=False)
         if done.returncode:
             raise AssertionError(done.stderr)
         answer = json.loads(done.stdout)

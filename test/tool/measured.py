@@ -1,4 +1,4 @@
-"""Coverage of the backup code, which runs on a chroot's own Python beside a real server."""
+"""Coverage of the database and backup modules, which run on a chroot's own Python beside a real server."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ import coverage
 from documents import ROOT
 
 
-def python(function: str) -> list[str]:
-    """Return how a chroot starts Python for a Salt function: under coverage.py where that is asked for.
+def python() -> list[str]:
+    """Return how a chroot starts Python: under coverage.py where that is asked for.
 
-    Unit tests cover the other functions, so those are spared the time.
+    pytest-cov merges these data files with its own when the run ends.
     """
-    if not os.environ.get("HADB_COVERAGE") or not function.startswith("dbbackup"):
+    if not os.environ.get("HADB_COVERAGE"):
         return ["python3"]
     options = ["--branch", "--parallel-mode", "--include=/mnt/_*/**", "--data-file=/mnt/build/coverage/data"]
     return ["env", f"PYTHONPATH=/mnt/{_library()}", "python3", "-m", "coverage", "run", *options]
