@@ -31,10 +31,10 @@ help: ## this list
 demo: machine host ## two blank nodes become a fenced database, watched live; leaves the lab running
 	test/demo --distro $(DISTRO) --salt $(SALT)
 
-check: ## lint, types, unit and render tests; no root, no lab; three minutes
+check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 	@$(STEPS) $(CHECK)
 
-test: machine ## what CI runs: check, then a real pair is built, broken and restored; a quarter of an hour
+test: machine ## what CI runs: check, then a real pair is built, broken and restored; twenty minutes
 	@$(STEPS) $(CHECK) host images smoke
 
 test-all: machine ## also both Salts, the real tools, 25 faults, and coverage; an hour
