@@ -61,7 +61,9 @@ def _rules(ruleset: Mapping[str, Any]) -> Mapping[Place, list[Rule]]:
     for item in ruleset["nftables"]:
         if rule := item.get("rule"):
             table = (rule["family"], rule["table"])
-            found[rule["family"], rule["table"], rule["chain"]].extend(_without_map(rule["expr"], maps[table]))
+            found[rule["family"], rule["table"], rule["chain"]].extend(
+                _without_map(rule["expr"], maps[table])
+            )
     return found
 
 
