@@ -113,7 +113,8 @@ unit-old orchestration-old orchestration-old-all:
 	@$(STEPS) --skip 'Salt 3006 needs Python 3.10 or 3.11 with venv on the PATH' $@
 endif
 
-tool: untimed timed ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
+tool: ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
+	@$(STEPS) untimed timed
 
 TOOL_TIER ?= and not faults
 

@@ -57,7 +57,7 @@ def run(target: str) -> Step:
 
 
 def read(path: Path) -> Report:
-    """Parse a JUnit report. A truncated one counts as a failure."""
+    """Parse a JUnit report. One that is truncated, or whose tests were all skipped, counts as a failure."""
     try:
         cases = list(ElementTree.parse(path).iter("testcase"))
     except ElementTree.ParseError:
@@ -70,6 +70,9 @@ def read(path: Path) -> Report:
             skips[_reason(skipped[0])] += 1
         else:
             passed += 1
+    # `skip` writes a case without a class; pytest, which would exit with 0 here, always gives one.
+    if not passed and not failures and any(case.get("classname") for case in cases):
+        failures.append(f"{path}: every test was skipped")
     return Report(passed, tuple(failures), skips)
 
 

@@ -17,6 +17,7 @@ PYTEST = {sys.executable} -m pytest -q -p no:cacheprovider --junit-xml=build/$@.
 good: ; $(PYTEST) -k 'passes or elsewhere'
 bad: ; $(PYTEST)
 empty: ; $(PYTEST) -k nothing
+idle: ; $(PYTEST) -k elsewhere
 uncovered: ; $(PYTEST) -k passes; false
 truncated: ; mkdir -p build; echo '<testsuites><testsuite' >build/$@.xml
 lint venv: ; false
@@ -67,16 +68,17 @@ def test_a_green_run_ends_with_each_steps_time_and_counts_its_skips(steps):
 
 
 def test_every_step_runs_and_whatever_failed_is_named(steps):
-    code, lines = steps("lint", "bad", "empty", "uncovered", "truncated")
+    code, lines = steps("lint", "bad", "empty", "idle", "uncovered", "truncated")
     assert code == 1
     assert lines[lines.index("Failed:") + 1 :] == [
         "`make lint` exited with 2",
         "test_one.py::test_is_wrong: assert (1 + 1) == 3",
         'test_one.py::test_needs_what_is_broken: failed on setup with "OSError: no such device"',
         "`make empty` exited with 2",
+        "build/idle.xml: every test was skipped",
         "`make uncovered` exited with 2",
         "build/truncated.xml: the report is truncated",
-        "2 passed, 6 failed, 1 skipped",
+        "2 passed, 7 failed, 2 skipped",
     ]
 
 
