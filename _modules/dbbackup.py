@@ -18,6 +18,7 @@ from hadb_core.backup import (
     continuity,
     health,
     instance,
+    job,
     making,
     manifest,
     recovery,
@@ -75,17 +76,12 @@ def make(
     """
     if not __salt__["dbinstance.ping"](socket):
         return {"skipped": "the database does not run on this node"}
-    run_all, site = __salt__["cmd.run_all"], settings.read()._replace(directory=directory, socket=socket)
-    volume = instance.running(run_all, socket)
+    run_all = __salt__["cmd.run_all"]
     if test:
-        return {"would": f"back up at most {making.size_of(volume) >> 20} MiB to {directory}"}
-    turn.take(Path(settings.LOCK), within=0)
-    with attempts.recorded(volume.datadir):
-        trial.discard()
-        server = __salt__["dbinstance.health"](socket)["version"]
-        made = making.make(run_all, site, volume, config, server, teller(__salt__, progress))
-        removed = making.expire(site, volume.filesystem, max(1, keep))
-    return {"name": made["name"], "bytes": made["bytes"], "seconds": made["seconds"], "removed": removed}
+        size = making.size_of(instance.running(run_all, socket))
+        return {"would": f"back up at most {size >> 20} MiB to {directory}"}
+    site = settings.read()._replace(directory=directory, keep=keep, config=config, socket=socket)
+    return job.back_up(run_all, site, teller(__salt__, progress))
 
 
 def available(directory: str) -> dict[str, Any]:
@@ -196,7 +192,7 @@ def unsaved(socket: str = SOCKET) -> list[str]:
     if not __salt__["dbinstance.ping"](socket):
         return []
     if not instance.running(__salt__["cmd.run_all"], socket).basename:
-        return list(health.UNLOGGED[1:])
+        return [health.UNLOGGED.found, health.UNLOGGED.remedy]
     said = attributes.asked(__salt__["cmd.run_all"], notices.BACKUP)
     found = notices.read(said) if said else [notices.NO_ARCHIVER]
     return [part for one in found if one.code.startswith("archive-") for part in (one.found, one.remedy)]
@@ -218,7 +214,7 @@ def follow(directory: str, socket: str = SOCKET) -> dict[str, str]:
     volume = instance.running(run_all, socket)
     here = instance.look(volume, known)
     if not here or not volume.basename:
-        raise NotReady(*health.UNLOGGED[1:])
+        raise NotReady(health.UNLOGGED.found, health.UNLOGGED.remedy)
     archive.Archiver(run_all, known.directory, socket).catch_up(here)
     newest = known.directory / here.timeline.name / here.logs[-1].name
     # That unit fetches it from its beginning; until it has, this is the copy.

@@ -18,7 +18,7 @@ import signal
 import time
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.database import db_datadir, db_facts, db_pending, db_server, db_sql
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Refused, Unreadable
@@ -147,7 +147,7 @@ def _make(draft: pathlib.Path, flavour: str, account: pwd.struct_passwd, config:
     if db_datadir.flavour_in(db_datadir.Place(True, found["entries"], found["signs"])) != flavour:
         raise Unreadable(f"{flavour}'s initialisation", f"{draft} holds no complete instance afterwards")
     os.chown(draft, account.pw_uid, account.pw_gid)
-    (draft / db_datadir.MARKER).write_text(json.dumps({"made by": "hadb", "flavour": flavour}) + "\n", "utf-8")
+    files.replace(draft / db_datadir.MARKER, json.dumps({"made by": "hadb", "flavour": flavour}) + "\n")
     (draft / db_datadir.PARTIAL).unlink()
     # On the volume before it has its name, and the name before anybody is told.
     _run(["sync", "--file-system", str(draft)])
@@ -273,7 +273,7 @@ def health(socket: str = SOCKET) -> dict[str, Any]:
     except Refused as error:
         return {"ok": False, "error": str(error)}
     notes = [pathlib.Path(row["datadir"], name) for name in db_facts.UPGRADE_FILES]
-    made = next((file.read_text(encoding="utf-8") for file in notes if file.exists()), "")
+    made = next(filter(None, map(untrusted.text, notes)), "")
     return {"ok": True, "error": "", **row, "upgrade_due": db_facts.upgrade_due(made, row["version"]),
             "full": db_facts.full(files.end(row.get("log") or "", _LOG), datetime.datetime.now().astimezone())}
 
@@ -369,11 +369,10 @@ def _start(datadir: str, flavour: str, config: str) -> None:
     release()
     directory = pathlib.Path(db_server.DIRECTORY)
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    owner = pathlib.Path(datadir).stat()
-    os.chown(directory, owner.st_uid, owner.st_gid)
-    user = pwd.getpwuid(owner.st_uid).pw_name
+    account = pwd.getpwuid(pathlib.Path(datadir).stat().st_uid)
+    untrusted.share(directory, account.pw_gid)
     program = db_client.which(("mariadbd", "mysqld") if flavour == "mariadb" else ("mysqld",))
-    _run(db_server.temporary(program, datadir, user, config))
+    _run(db_server.temporary(program, datadir, account.pw_name, config))
     _wait(_answers, _SECONDS_TO_START, "the temporary server did not start")
 
 
@@ -382,8 +381,7 @@ def _answers() -> bool:
         return True
     pid = _pid_in(db_server.PID_FILE)
     if not pid or not _name(pid):
-        log = pathlib.Path(db_server.ERROR_LOG)
-        said = log.read_text("utf-8", "replace")[-1500:] if log.exists() else "it wrote no log"
+        said = files.end(db_server.ERROR_LOG, 1500) or "it wrote no log"
         raise Unreadable("the temporary database server", f"it ended at once: {said}")
     return False
 
@@ -398,8 +396,8 @@ def _wait(true: Any, seconds: float, failure: str) -> None:
 
 def _pid_in(path: str) -> int:
     try:
-        return int(pathlib.Path(path).read_text(encoding="ascii").strip() or 0)
-    except (FileNotFoundError, ValueError):
+        return int(untrusted.text(path).strip() or 0)
+    except ValueError:
         return 0
 
 

@@ -20,6 +20,7 @@ from hadb_core import files
 from hadb_core.database import db_config, db_fitness, db_node
 from hadb_core.effects import db_client, places
 from hadb_core.errors import NotReady, Refused, Unreadable
+from hadb_core.findings import Finding, finding
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, started_by
 
@@ -269,8 +270,8 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
     try:
         db_client.server(database["flavour"], database["binary"])
     except NotReady as error:
-        return [db_fitness.reason(error.reason, error.remedy)]
-    return [
+        return [finding("server-unstartable", error.reason, error.remedy).returned()]
+    found = [
         *_config(database),
         *_account(database["user"]),
         *db_fitness.confined(
@@ -281,6 +282,7 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
         *_port(database),
         *_running(document),
     ]
+    return [one.returned() for one in found]
 
 
 def certificates(config: str) -> dict[str, str]:
@@ -303,12 +305,14 @@ def certificates(config: str) -> dict[str, str]:
     }
 
 
-def _config(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
+def _config(database: dict[str, Any]) -> Iterator[Finding]:
     path = database["config_file"]
     text = files.read(path)
     if text is None:
-        yield db_fitness.reason(
-            f"option file {path} is missing", "run `state.apply hadb.database` on this node"
+        yield finding(
+            "server-unstartable",
+            f"option file {path} is missing",
+            "run `state.apply hadb.database` on this node",
         )
         return
     if database["user"]["name"] not in __salt__["dbnode.identities"](database["user"])["users"]:
@@ -317,26 +321,30 @@ def _config(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
         text, database["flavour"], database["binary"], database["settings"], start=False
     )
     for fault in found:
-        yield db_fitness.reason(fault, "correct the pillar, then run `state.apply hadb` on this node")
+        yield finding(
+            "server-unstartable", fault, "correct the pillar, then run `state.apply hadb` on this node"
+        )
     for name, value in _certificates(text):
         yield from db_fitness.certificate(
             name, value, _end(value), datetime.datetime.now(datetime.timezone.utc)
         )
 
 
-def _account(user: dict[str, Any]) -> Iterator[dict[str, Any]]:
+def _account(user: dict[str, Any]) -> Iterator[Finding]:
     there = __salt__["dbnode.identities"](user)
     wanted = db_node.Identity(user["name"], user["group"], user["uid"], user["gid"], user["home"])
     try:
         if db_node.plan_identity(there["users"], there["groups"], wanted):
-            yield db_fitness.reason(
-                f"user {wanted.name} is missing", "run `state.apply hadb.database` on this node"
+            yield finding(
+                "server-unstartable",
+                f"user {wanted.name} is missing",
+                "run `state.apply hadb.database` on this node",
             )
     except Refused as error:
-        yield db_fitness.reason(error.reason, error.remedy)
+        yield finding("server-unstartable", error.reason, error.remedy)
 
 
-def _port(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
+def _port(database: dict[str, Any]) -> Iterator[Finding]:
     # Where the instance is, its own server listens.
     if places.has_instance(Path(database["datadir"])):
         return
@@ -347,7 +355,7 @@ def _port(database: dict[str, Any]) -> Iterator[dict[str, Any]]:
         yield from taken
 
 
-def _running(document: dict[str, Any]) -> Iterator[dict[str, Any]]:
+def _running(document: dict[str, Any]) -> Iterator[Finding]:
     """Compare with the database that runs, here or on the other node; where none runs there is nothing to compare with."""
     login = db_fitness.login(document)
     there: dict[str, Any] = __salt__["dbinstance.reachable"](*login, timeout=2) if login else {"ok": False}

@@ -17,7 +17,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.database import (
     db_config,
     db_facts,
@@ -125,7 +125,7 @@ def variables(document: dict[str, Any]) -> dict[str, str]:
                 f"a trial server does not start: {db_trial.complaint(said, {})[1]}",
                 "correct hadb:database:settings",
             )
-        if not (found := db_trial.variables(files.read(file) or "")):
+        if not (found := db_trial.variables(untrusted.text(file))):
             raise Unreadable("the trial server", "it has started, and has not told its variables")
         return found
 
@@ -247,10 +247,10 @@ def _start(flavour: str, program: str, directory: str, config: str, sql: str = "
     data = pathlib.Path(directory, "data")
     shutil.rmtree(data, ignore_errors=True)
     data.mkdir(mode=0o700)
-    owner = pathlib.Path(directory).stat()
-    os.chown(data, owner.st_uid, owner.st_gid)
+    account = pwd.getpwnam(db_config.of_server(config).get("user", "mysql"))
+    os.chown(data, account.pw_uid, account.pw_gid)
     init_file = pathlib.Path(directory, "init.sql")
-    init_file.write_text(f"{sql}SHUTDOWN;\n", encoding="ascii")
+    files.replace(init_file, f"{sql}SHUTDOWN;\n")
     argv = db_trial.start(flavour, program, file, str(init_file), config)
     said = _said(argv, db_trial.SECONDS_TO_START + 30)
     if flavour == "mysql" and sql and not said:
@@ -275,7 +275,7 @@ def _said(argv: list[str], seconds: int) -> str:
 
 def _file(directory: str, config: str) -> str:
     file = pathlib.Path(directory, "my.cnf")
-    file.write_text(config, encoding="utf-8")
+    files.replace(file, config)
     return str(file)
 
 
@@ -284,16 +284,15 @@ def _directory(user: str, needed: int) -> Iterator[str]:
     """Make a directory for one trial that the server's account may use, in memory where there is room."""
     account = pwd.getpwnam(user)
     place = pathlib.Path(db_server.DIRECTORY)
-    if not place.exists():
-        place.mkdir(mode=0o700, parents=True)
-        os.chown(place, account.pw_uid, account.pw_gid)
+    place.mkdir(mode=0o700, parents=True, exist_ok=True)
+    untrusted.share(place, account.pw_gid)
     if files.room(place) < needed << 20:
         raise Refused(
             f"{place} has less than {needed} MiB of free space, so the settings cannot be tried",
             f"remove what fills it: `du -x {place.parents[1]}`",
         )
     directory = tempfile.mkdtemp(prefix=db_server.TRIAL, dir=place)
-    os.chown(directory, account.pw_uid, account.pw_gid)
+    untrusted.share(directory, account.pw_gid)
     try:
         yield directory
     finally:

@@ -17,7 +17,7 @@ from hadb_core import files
 from hadb_core.adoption import items, of_cluster, of_corosync, of_server
 from hadb_core.corosync import corosync_conf
 from hadb_core.database import db_memory
-from hadb_core.effects import forecast
+from hadb_core.effects import cluster
 from hadb_core.pacemaker import cib_wanted
 from hadb_core.pillar import discovery
 from hadb_core.process import run
@@ -215,7 +215,7 @@ def adoption() -> dict[str, list[str]]:
     Internal. Return what an adoption would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
 
     The CIB, corosync.conf and whether the server takes the pillar's settings; where the database runs also its mount, variables and
-    accounts. Nothing is changed.
+    accounts, and ``mounted`` lists the mount point. Nothing is changed.
 
     CLI Example:
 
@@ -224,7 +224,7 @@ def adoption() -> dict[str, list[str]]:
         salt 'db*' hadb.adoption
     """
     settings = __salt__["hadb.document"]()
-    storage, cib = settings["storage"], forecast.cib(__salt__["cmd.run_all"])
+    storage, cib = settings["storage"], cluster.cib(__salt__["cmd.run_all"])
     faults = __salt__["hadb.facts"](["settings"])["settings"]
     found = [
         *of_cluster.items(cib, cib_wanted.wanted(settings)),
@@ -241,7 +241,8 @@ def adoption() -> dict[str, list[str]]:
         f"/dev/mapper/{lvm_report.dm_name(storage['vg'], storage['lv'])}",
     )
     found += of_server.mount(files.text(_MOUNTS), storage, devices)
-    return items.joined({"node": items.by_fate(found), "server": __salt__["dbliving.adoption"](settings)})
+    fates = items.joined({"node": items.by_fate(found), "server": __salt__["dbliving.adoption"](settings)})
+    return {**fates, items.HAS_VOLUME: [storage["filesystem"]["mount_point"]]}
 
 
 def _addresses(text: str) -> dict[str, list[str]]:

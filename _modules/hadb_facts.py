@@ -21,10 +21,12 @@ from hadb_core.database import db_tls
 from hadb_core.effects import attributes
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
+from hadb_core.findings import Finding
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
 from hadb_core.process import Result, run
+from hadb_core.status import readiness
 from hadb_core.storage import reservation
 
 __virtualname__ = "hadb"
@@ -33,7 +35,6 @@ Settings = Mapping[str, Any]
 
 # The modules that judge whether this node could take over; BMCs and links have the proofs "fencing" and "membership".
 _UNFIT = ("pacemaker", "halvm", "dbnode")
-_FITNESS = "/usr/lib/hadb/fitness"
 _FENCED = "/var/lib/hadb/fenced"
 
 
@@ -274,19 +275,30 @@ def _unfit(settings: Settings) -> list[dict[str, Any]]:
         except Exception as error:  # one question that fails must not hide the answers to the others
             found.append({"found": f"{name}.unfit cannot tell: {error}", "remedy": "", "warning": True})
     if all(one.get("warning") for one in found):
-        found += [one._asdict() for one in _own_word(settings)]
+        found += [one.returned() for one in _own_word(settings)]
     return found
 
 
-def _own_word(settings: Settings) -> list[notices.Notice]:
-    """Return what a passive node's periodic checks say at this moment; the status has that from then on."""
+def _own_word(settings: Settings) -> list[Finding]:
+    """Run the monitor's readiness checks on a passive node, and add what only the monitor can measure."""
+    storage, run_all = settings["storage"], __salt__["cmd.run_all"]
     if (
-        not pathlib.Path(_FITNESS).exists()
-        or pathlib.Path(settings["storage"]["filesystem"]["mount_point"]).is_mount()
+        not pathlib.Path(notices.OF_SERVICE).exists()
+        or pathlib.Path("/dev", storage["vg"], storage["lv"]).exists()
     ):
         return []
-    _run([_FITNESS, "once"], answers=range(256), env={"OCF_RESOURCE_INSTANCE": "once"})
-    return attributes.of_passive(__salt__["cmd.run_all"], socket.gethostname())
+    called = __salt__["hadb.interfaces"]()
+    needs = readiness.Needs(
+        storage["vg"],
+        storage["filesystem"]["mount_point"],
+        settings["database"],
+        settings["backup"].get("directory", ""),
+        tuple(sorted({called[vip["interface"]] for vip in settings["vips"].values()})),
+    )
+    measured = notices.read(attributes.asked(run_all, notices.FITNESS))
+    return readiness.Readiness(run_all, needs).findings() or [
+        one for one in measured if one.code in notices.MEASURED
+    ]
 
 
 def _settings(settings: Settings) -> list[str]:

@@ -13,7 +13,7 @@ import salt.fileserver
 
 import hadb_clusters
 from hadb_core.errors import Refused
-from hadb_core.findings import MINION, Finding
+from hadb_core.findings import MINION, SILENT, Finding
 from hadb_core.orch import first_look, remote
 from hadb_core.pillar import document as documents
 
@@ -95,7 +95,8 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
     topics, quick
         As for ``hadb.facts`` and ``hadb_master.ask``.
 
-    A node that cannot tell has the one topic ``minion``: ``{"error": why, "remedy": what to do}``. One whose function
+    A node that cannot tell has the one topic ``minion``: ``{"error": why, "remedy": what to do}``, with the ``code``
+    ``minion-silent`` where no answer came. One whose function
     fails may only have older modules, or none: it gets the master's, and is asked again.
 
     CLI Example:
@@ -119,7 +120,13 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
             answered["found"].update(second["found"])
             answered["failed"] = {**answered["failed"], **second["failed"]}
     failed = {
-        node: {MINION: {"error": why["error"], "remedy": why["remedy"]}}
+        node: {
+            MINION: {
+                "error": why["error"],
+                "remedy": why["remedy"],
+                **({"code": SILENT} if why["silent"] else {}),
+            }
+        }
         for node, why in answered["failed"].items()
     }
     return {**failed, **answered["found"]}

@@ -358,7 +358,7 @@ def unfit(document: Mapping[str, Any]) -> list[dict[str, Any]]:
 
         salt-call halvm.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    return list(storage_ready.unfit(document, readiness(document)))
+    return [one.returned() for one in storage_ready.unfit(document, readiness(document))]
 
 
 def readiness(document: Mapping[str, Any]) -> dict[str, Any]:

@@ -14,16 +14,16 @@ from pathlib import Path
 import salt.utils.path
 
 from hadb_core import arguments
-from hadb_core.errors import CommandFailed, HadbError, Invalid, NotReady, Refused, Unreadable
+from hadb_core.effects import cluster
+from hadb_core.errors import CommandFailed, HadbError, Invalid, NotReady, Refused
+from hadb_core.findings import WARNING
 from hadb_core.pacemaker import (
     cib_agents,
     cib_change,
     cib_guard,
-    cib_holds,
     cib_merge,
     cib_plan,
     cib_simulation,
-    cib_status,
     cib_wanted,
 )
 from hadb_core.pacemaker.cib_facts import secrets, shown_all
@@ -35,7 +35,6 @@ __virtualname__ = "pacemaker"
 # Where Pacemaker keeps the CIB while it is stopped.
 _SAVED = Path(CIB_FILE)
 # crm_exit_t of Pacemaker's include/crm/common/results.h
-_NOT_CONNECTED = 102
 _OLD = 103
 _CONFIG = 78
 _USAGE = 64
@@ -58,26 +57,14 @@ def _run(argv, **how):
 
 
 def _read(reader, text):
-    """Return what a reader makes of a tool's output; when it cannot, the error names the tool's version."""
-    try:
-        return reader(text)
-    except Unreadable as error:
-        try:
-            version = _run(["pacemakerd", "--version"]).out.partition("\n")[0]
-        except CommandFailed:
-            version = ""
-        raise error.of(version) from error
+    return cluster.parsed(__salt__["cmd.run_all"], reader, text)
 
 
 def _live():
     """Return ``(CIB, "")`` of the running cluster, or ``(last known CIB, why it does not run)``."""
     if not salt.utils.path.which("cibadmin"):
         return cib_merge.parse(cib_merge.BLANK), "Pacemaker is not installed here"
-    answer = _run(["cibadmin", "--query"], answers=(0, _NOT_CONNECTED))
-    if answer.code == 0:
-        return _read(cib_merge.parse, answer.out), ""
-    saved = _SAVED.read_text(encoding="utf-8") if _SAVED.exists() else cib_merge.BLANK
-    return cib_merge.parse(saved, str(_SAVED)), "Pacemaker does not run here"
+    return cluster.last_cib(__salt__["cmd.run_all"], _SAVED)
 
 
 def status():
@@ -95,19 +82,7 @@ def status():
 
         salt db1 pacemaker.status
     """
-    cib, absent = _live()
-    state = cib_status.stopped(absent)
-    if not absent:
-        answer = _run(["crm_mon", "--one-shot", "--output-as=xml"], answers=(0, _NOT_CONNECTED))
-        stopping = answer.code == _NOT_CONNECTED
-        state = (
-            cib_status.stopped("Pacemaker is starting or stopping")
-            if stopping
-            else _read(cib_status.status, answer.out)
-        )
-    state["cluster"]["name"] = cib_merge.property_value(cib, "cluster-name")
-    held = cib_holds.held(cib)
-    return {**state, "holds": [str(hold) for hold in held], "held": [hold._asdict() for hold in held]}
+    return cluster.state(__salt__["cmd.run_all"], *_live())
 
 
 def where(resource="db-server"):
@@ -207,7 +182,7 @@ def objections(document):
         salt db1 pacemaker.objections "$(cat document.json)"
     """
     found = cib_plan.objections(_live()[0], cib_wanted.wanted(document))
-    return [{"found": one.found, "remedy": one.remedy} for one in found if not one.in_force]
+    return [{"found": one.found, "remedy": one.remedy} for one in found if one.severity != WARNING]
 
 
 def simulate(document=None, standby=None, online=None, lost=None, move=None, ban=None, resource=GROUP, maintenance=None):
@@ -354,9 +329,7 @@ def _installed(family):
 
 
 def _simulated(cib):
-    ask = ["crm_simulate", "--simulate", "--xml-pipe", "--output-as=xml"]
-    report = _run(ask, stdin=_text(cib), hide=secrets(cib))
-    return _read(cib_simulation.actions, report.out)
+    return cluster.simulated(__salt__["cmd.run_all"], cib)
 
 
 def _text(cib):

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.effects import forecast
+from hadb_core.effects import cluster
 from hadb_core.errors import HadbError, Refused
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
@@ -151,7 +151,7 @@ def _wait_found(service: tuple[str, ...]) -> None:
 
 
 def _predecessor(document: Mapping[str, Any]) -> Predecessor:
-    return predecessor(forecast.cib(__salt__["cmd.run_all"]), cib_wanted.wanted(document))
+    return predecessor(cluster.cib(__salt__["cmd.run_all"]), cib_wanted.wanted(document))
 
 
 def _ask_anew() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import socket
 import time
 import xml.etree.ElementTree as ET
@@ -10,21 +9,13 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core.effects import forecast
+from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
-from hadb_core.orch import takeover as summary
-from hadb_core.pacemaker import (
-    cib_agents,
-    cib_change,
-    cib_devices,
-    cib_merge,
-    cib_plan,
-    standstill,
-    takeover_obstacles,
-)
+from hadb_core.pacemaker import cib_agents, cib_change, cib_devices, cib_merge, cib_plan
 from hadb_core.pillar import document as documents
 from hadb_core.process import run, without
-from hadb_core.resources import CIB_FILE, GROUP, SERVER
+from hadb_core.resources import CIB_FILE, GROUP
+from hadb_core.status import forecast, local
 
 __virtualname__ = "pacemaker"
 __salt__: Mapping[str, Any]
@@ -51,7 +42,7 @@ def takeover(node: str | None = None, resource: str = GROUP) -> dict[str, Any]:
     Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its
     server counts too (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere),
     ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``code``, ``found`` and ``remedy``, the command
-    that fixes it. ``findings`` has the same of the active node, with a ``severity``: what is wrong with the service or its backups.
+    that fixes it. ``findings`` has the same with ``node`` and ``severity``: what is wrong with the service or its backups.
     Raises an error when that cannot be told: no cluster here, or no such resource.
 
     CLI Example:
@@ -75,15 +66,7 @@ def headline() -> str:
 
         salt-call --local pacemaker.headline
     """
-    state = __salt__["pacemaker.status"]()
-    foreseen, patience = None, 0
-    if state["running"]:
-        patience = takeover_obstacles.failure_timeout(_cib())
-        with contextlib.suppress(HadbError):
-            foreseen = takeover()
-    why = [*standstill.waits({socket.gethostname(): state}, patience), *state["holds"]]
-    cluster = state if state["running"] else None
-    return summary.headline(cluster, standstill.where(cluster, SERVER), foreseen, why)
+    return local.line(__salt__["cmd.run_all"], __salt__["pacemaker.status"]())
 
 
 def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
@@ -113,9 +96,7 @@ def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
         return []
     # What the node tells of itself, the other functions find out more exactly.
     found = forecast.of_pacemaker(__salt__["cmd.run_all"], state, me, GROUP)
-    reasons = (
-        [{**one, "warning": False} for one in found["obstacles"]] if found["active"] not in ("", me) else []
-    )
+    reasons = found["obstacles"] if found["active"] not in ("", me) else []
     return [*reasons, *_missing_agents(), *_unsaved()]
 
 
@@ -156,7 +137,7 @@ def _saved_version() -> tuple[int, int]:
 
 
 def _cib() -> ET.Element:
-    return forecast.cib(__salt__["cmd.run_all"])
+    return cluster.cib(__salt__["cmd.run_all"])
 
 
 def _run(argv: list[str], **how: Any) -> Any:

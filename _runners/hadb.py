@@ -22,9 +22,10 @@ import hadb_watch
 from hadb_core import arguments, resources
 from hadb_core.findings import MINION, Finding, absent, is_error, report, unfenceable
 from hadb_core.orch import preflight, progress, proofs, rehearsal, remote, tables, takeover
-from hadb_core.pacemaker import cib_devices, cib_fencing, standstill
+from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pillar import account_faults
 from hadb_core.pillar import document as documents
+from hadb_core.status import headline, standstill
 
 __virtualname__ = "hadb"
 
@@ -143,11 +144,11 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     holds = sorted({hold for known in views.values() for hold in known["holds"]})
     # Of the node that knows most: one that is cut off takes the other for lost.
     foreseen = next((facts[node].get("takeover") for node, known in views.items() if known is best), None)
-    bmc = _bmc(master, settings, where) if takeover.idle_fence(best, where) else ""
+    bmc = _bmc(master, settings, where) if headline.idle_fence(best, where) else ""
     # Where no Pacemaker is seen, the database may well run on a node that has told nothing.
     untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
     why = [*untold, *waits, *holds]
-    summary = takeover.headline(best, where, None if is_error(foreseen) else foreseen, why, bmc)
+    summary = headline.line(best, where, None if is_error(foreseen) else foreseen, why, bmc)
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
         "cluster": summary,
@@ -166,7 +167,7 @@ def status(cluster: str | None = None) -> dict[str, Any]:
         "failures": standstill.failures(best),
         "holds": holds,
     }
-    code = takeover.code(summary)
+    code = headline.code(summary)
     found = hadb_salt.shown(__opts__, "hadb.status", found, functools.partial(tables.status, found))
     return _failed(found, code) if code else found
 
@@ -283,13 +284,13 @@ def _all(master: Any, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
     lines = []
     for ids, label in clusters.items():
         # Of the node that knows most: one that is cut off takes the other for lost.
-        told = sorted((found[minion] for minion in ids if minion in found), key=takeover.badness)
+        told = sorted((found[minion] for minion in ids if minion in found), key=headline.badness)
         lines.append(
             (told[0] if told else "UNKNOWN: no minion answers", f"{label} ({', '.join(sorted(ids))})")
         )
-    lines.sort(key=lambda one: (-takeover.badness(one[0]), one[1]))
+    lines.sort(key=lambda one: (-headline.badness(one[0]), one[1]))
     listed = {"clusters": [f"{name}: {line}" for line, name in lines]}
-    code = takeover.code(lines[0][0])
+    code = headline.code(lines[0][0])
     return _failed(listed, code) if code else listed
 
 

@@ -91,7 +91,7 @@ def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
     if answered["failed"]:
         raise HadbError(remote.told(answered["failed"]))
     fates = items.joined(answered["found"])
-    if not any(line.startswith("mount ") for lines in fates.values() for line in lines):
+    if not any(found.get(items.HAS_VOLUME) for found in answered["found"].values()):
         raise HadbError(
             "the database runs on no node, or not at the pillar's mount point: start it, or correct the pillar"
         )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import shutil
 from typing import Any
 
 import hadb_salt
@@ -41,11 +42,12 @@ def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
     """
     found, silent = _incidents(cluster, days)
     found = [one for one in found if one.counts]
+    rows, width = [incidents.row(one) for one in found], shutil.get_terminal_size().columns
     return hadb_salt.shown(
         __opts__,
         "hadb.history",
         {"history": [incidents.line(one) for one in found], **silent},
-        lambda: tables.history([incidents.row(one) for one in found], days, silent.get("not read", {})),
+        lambda: tables.history(rows, days, silent.get("not read", {}), width),
     )
 
 

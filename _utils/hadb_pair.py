@@ -13,10 +13,11 @@ from typing import Any
 import hadb_salt
 import hadb_watch
 from hadb_core import notices, resources
+from hadb_core.corosync import quorum
 from hadb_core.effects import turn
 from hadb_core.effects.outage import Outage
 from hadb_core.errors import HadbError, Refused
-from hadb_core.findings import MINION, is_error, no_answer
+from hadb_core.findings import MINION, SILENT, is_error
 from hadb_core.orch import remote
 from hadb_core.pillar import document as documents
 
@@ -77,7 +78,7 @@ class Pair:
         facts: dict[str, Any] = self._master["hadb_master.facts"](topics, quick=True)
         for known in filter(self._is_member, facts.values()):
             for node, state in known["cluster"]["nodes"].items():
-                silent = facts.get(node, {}).get(MINION, {}).get("error") == no_answer(node).found
+                silent = facts.get(node, {}).get(MINION, {}).get("code") == SILENT
                 if silent and state["online"] and not state["unclean"]:
                     say(
                         f"{node} is in the cluster, but its Salt minion has not answered. Asking it again ..."
@@ -131,6 +132,16 @@ class Pair:
         for one in self._seen["takeover"].get("findings", ()):
             if one["code"] == notices.NO_VOTE:
                 raise Refused(one["found"], one["remedy"])
+        # The monitor may not run, so the nodes are asked too.
+        if device := self.settings["corosync"].get("quorum_device"):
+            where = (self.settings["cluster_name"], device["address"], device.get("port", quorum.PORT))
+            for node in self.members:
+                if not self.do("qdevice.status", *where, through=node)["connected"]:
+                    raise Refused(
+                        f"{node} is not connected to the quorum device {device['address']}, "
+                        "so the loss of a node would stop the database",
+                        "`corosync-qdevice-tool -s` there, and corosync-qnetd on the device",
+                    )
 
     def refuse_unable(self, node: str) -> None:
         """Raise Refused with the reasons why a node could not run the database."""

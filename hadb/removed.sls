@@ -42,7 +42,8 @@ hadb leaves {{ unit }} to its package:
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",
     "/etc/systemd/system/hadb-log.service", "/etc/systemd/system/hadb-monitor.service", "/etc/systemd/logind.conf.d/hadb.conf", "/var/lib/hadb", "/run/hadb",
-    "/var/lib/prometheus/node-exporter/hadb.prom", "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}
+    "/var/lib/prometheus/node-exporter/hadb.prom", "/var/lib/prometheus/node-exporter/hadb-monitor.prom",
+    "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}
 hadb leaves no {{ path }}:
   file.absent:
     - name: {{ path }}

@@ -12,6 +12,8 @@ import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from hadb_core import untrusted
+
 
 def read(path: str | Path) -> str | None:
     """Return a file's text, ``None`` when there is no such file. Any other trouble raises: unknown is never absent."""
@@ -69,12 +71,12 @@ def replace(
 
 
 def end(path: str | Path, size: int) -> str:
-    """Return the last ``size`` bytes of a log as text, ``""`` where there is none."""
+    """Return the last ``size`` bytes of a log as text, ``""`` where there is none, or no regular file."""
     try:
-        with Path(path).open("rb") as file:
+        with untrusted.opened(path) as file:
             file.seek(max(0, file.seek(0, os.SEEK_END) - size))
-            return file.read().decode("utf-8", "replace")
-    except (FileNotFoundError, IsADirectoryError):
+            return file.read(size).decode("utf-8", "replace")
+    except (FileNotFoundError, untrusted.Unsafe):
         return ""
 
 

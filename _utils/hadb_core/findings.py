@@ -1,4 +1,7 @@
-"""A finding: a check that did not hold, told so that an operator on call can act on it."""
+"""A finding: something that is wrong, told so that an operator on call can act on it.
+
+Programs go by its code, never by its words. docs/runbook.md lists the codes of a running pair.
+"""
 
 from __future__ import annotations
 
@@ -8,16 +11,36 @@ from typing import Any
 
 # The topic under which a node's facts say why there are none.
 MINION = "minion"
+# Their code where no answer came.
+SILENT = "minion-silent"
+
+DOWN, ERROR, WARNING = "down", "error", "warning"
+OUTAGES = ("storage-stalled", "network-lost", "server-silent", "commits-stalled")
+"""The codes which on the active node mean that clients are not served."""
+# What keeps neither a node from taking over nor a run from continuing. Any other code does.
+_WARNINGS = {
+    # The service.
+    *("volume-full", "connections-full", "overloaded", "read-only", "server-refuses", "upgrade-due", "writes-blocked"),
+    *("vip-conflict", "vip-unreachable", "gateway-lost", "certificate-expiring", "certificate-expired"),
+    # The next failover.
+    *("monitor-stopped", "rule-missing", "pinned", "quorum-device", "server-newer", "time-zone"),
+    # Storage.
+    *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
+    # Backups.
+    *("backup-failed", "backup-missing", "backup-late", "binlog-off", "archive-lag", "archive-hole", "archive-stopped"),
+    # A bad choice that the cluster has already.
+    "in-force",
+}
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One check that did not hold.
+    """One thing that is wrong.
 
     node
-        Where, or ``"cluster"``.
-    step
-        Which check: ``"storage"``, ``"fencing"``.
+        Where, or ``"cluster"``; ``""`` while it is with the node that found it.
+    code
+        What kind, such as ``"port-taken"``; in preflight and proofs the check, such as ``"fencing"``.
     expected, found
         What should be and what is; where ``found`` says it all, ``expected`` is ``""``.
     remedy
@@ -25,14 +48,34 @@ class Finding:
     """
 
     node: str
-    step: str
+    code: str
     expected: str
     found: str
     remedy: str
 
+    @property
+    def severity(self) -> str:
+        """:data:`DOWN`, :data:`ERROR` or :data:`WARNING`; it follows from the code."""
+        return DOWN if self.code in OUTAGES else WARNING if self.code in _WARNINGS else ERROR
+
+    def returned(self) -> dict[str, Any]:
+        """Return it as an execution function does."""
+        return {"code": self.code, "found": self.found, "remedy": self.remedy, "warning": self.severity == WARNING}
+
     def __str__(self) -> str:
+        where = f"{self.node}, {self.code}: " if self.node else ""
         told = f"expected {self.expected}; found {self.found}" if self.expected else self.found
-        return f"{self.node}, {self.step}: {told}" + (f". What to do: {self.remedy}" if self.remedy else "")
+        return where + told + (f". What to do: {self.remedy}" if self.remedy else "")
+
+
+def finding(code: str, found: str, remedy: str) -> Finding:
+    """Return what a node finds by itself; whoever collects it knows which node that is."""
+    return Finding("", code, "", found, remedy)
+
+
+def cleanup(resource: str = "") -> str:
+    """Return the command that clears failures. ``crm resource cleanup`` can fence the active node: docs/runbook.md."""
+    return f"`salt-call --local pacemaker.cleanup {resource}`".replace(" `", "`")
 
 
 def no_answer(node: str) -> Finding:
@@ -48,7 +91,7 @@ def no_answer(node: str) -> Finding:
 
 def is_error(facts: Any) -> bool:
     """Return whether one topic of ``hadb.facts`` could not be read: it is ``{"error": text}`` then."""
-    return isinstance(facts, Mapping) and "error" in facts and set(facts) <= {"error", "remedy"}
+    return isinstance(facts, Mapping) and "error" in facts and set(facts) <= {"error", "remedy", "code"}
 
 
 def unreadable(node: str, step: str, topic: str, facts: Mapping[str, Any]) -> Finding:
@@ -92,4 +135,4 @@ def unfenceable(node: str, peer: str, bmc: Mapping[str, Any]) -> Iterator[Findin
 
 def report(findings: Iterable[Finding]) -> str:
     """Return the findings one per line."""
-    return "\n".join(str(finding) for finding in findings)
+    return "\n".join(map(str, findings))

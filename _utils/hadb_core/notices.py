@@ -1,67 +1,71 @@
-"""What is wrong with a running pair, with a code. Nodes tell theirs in private attributes: ``[code] found; remedy``.
-
-Programs go by the code, never by the words. docs/runbook.md lists the codes.
-"""
+"""The node attributes of hadb's services, and how they carry findings: ``[code] found; remedy``."""
 
 from __future__ import annotations
 
 import re
-from typing import NamedTuple
+from collections.abc import Iterable
 
-# The attributes of hadb-fitness.service, hadb-monitor.service and hadb-log.service, and the latter two's settings.
+from hadb_core.findings import WARNING, Finding, finding
+
+# Private attributes with findings: whether a node could run the database, the service, and the backups.
 FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
+WELL, FIT = "ok", "fit"
+# The attributes that a rule in the CIB reads, and their values.
+HEALTH, PEER_HEALTH = IN_THE_CIB = ("hadb-health", "hadb-peer-health")
+GOOD, DEGRADED, BAD = "good", "degraded", "bad"
+# The settings of hadb-monitor.service and hadb-log.service.
 OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
 OF_COROSYNC = "/etc/corosync/corosync.conf"
-WELL = "ok"
-DOWN = ("storage-stalled", "network-lost", "server-silent", "commits-stalled")
-"""The codes which on the active node mean that clients are not served."""
-NO_VOTE = "quorum-device"
+MEASURED = ("storage-stalled", "network-lost", "network-unsteady")
+"""What keeps a node from taking over, and takes the monitor's watching over time to find."""
+NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
 TOLD = 7
-"""Seconds that such a fault has lasted when it is reported."""
+"""Seconds that an outage has lasted when it is reported."""
 _NOTICE = re.compile(r"(?:\[([a-z-]+)\] )?(.*?)(?:; (.*))?", re.DOTALL)
+_NEXT_NOTICE = re.compile(r" (?=\[[a-z-]+\] )")
 _LONGEST = 400
 
 
-class Notice(NamedTuple):
-    """One fault: what was found, without the node's name, and what to do."""
-
-    code: str
-    found: str
-    remedy: str
-
-    @property
-    def severity(self) -> str:
-        """``down`` or ``warning``."""
-        return "down" if self.code in DOWN else "warning"
+NO_ARCHIVER = finding(
+    "archive-stopped",
+    "hadb-log.service does not report, so backups are not watched and binlogs not archived",
+    "`systemctl status hadb-log` on the active node; `state.apply hadb` starts it",
+)
 
 
-def _silent(code: str, unit: str, loss: str) -> Notice:
-    """Return that a service of hadb's tells nothing."""
-    return Notice(
-        code,
-        f"{unit}.service does not report, so {loss}",
-        f"`systemctl status {unit}` on the active node; `state.apply hadb` starts it",
+def no_monitor(node: str) -> Finding:
+    """Return that a node's monitor reports nothing."""
+    return finding(
+        "monitor-stopped",
+        f"hadb-monitor.service on {node} does not report, so lost LUNs or a lost client network move nothing",
+        f"`systemctl status hadb-monitor` on {node}; `state.apply hadb` starts it",
     )
 
 
-NO_MONITOR = _silent("monitor-stopped", "hadb-monitor", "nobody knows whether clients are served")
-NO_ARCHIVER = _silent("archive-stopped", "hadb-log", "backups are not watched and binlogs not archived")
+def is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:
+    """Return whether a finding of the passive node keeps it from taking over."""
+    if of_passive.code == NO_GATEWAY:
+        return all(one.code != NO_GATEWAY for one in of_active)
+    return of_passive.severity != WARNING
 
 
-def written(notice: Notice | None) -> str:
+def written(*found: Finding | None) -> str:
     """Return an attribute's value: one line, without the quotes that ``attrd_updater`` puts around it."""
-    if not notice:
-        return WELL
-    line = " ".join(notice.found.replace(";", ",").split())[:_LONGEST]
-    return f"[{notice.code}] {line}; {notice.remedy}".replace('"', "'")
+    lines = (f"[{one.code}] {_plain(one.found)}; {one.remedy}" for one in found if one)
+    return " ".join(lines).replace('"', "'") or WELL
 
 
-def read(said: str) -> list[Notice]:
-    """Return the notice in an attribute's value, if any. A node of release 0.1.0 sends no code."""
-    parts = _NOTICE.fullmatch(said)
-    if not parts or said in ("", WELL, "fit"):
+def _plain(found: str) -> str:
+    """Return another program's words so that they cannot pass for a remedy or a further finding."""
+    return " ".join(found.translate(str.maketrans(";[]", ",()")).split())[:_LONGEST]
+
+
+def read(said: str) -> list[Finding]:
+    """Return the findings in an attribute's value. A node of release 0.1.0 sends no code."""
+    if said in ("", WELL, FIT):
         return []
-    return [Notice(parts[1] or "not-ready", parts[2], parts[3] or "")]
+    matches = filter(None, map(_NOTICE.fullmatch, _NEXT_NOTICE.split(said)))
+    return [finding(parts[1] or "not-ready", parts[2], parts[3] or "") for parts in matches]
 
 
 def value(said: str) -> str:

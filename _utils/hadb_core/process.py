@@ -111,7 +111,7 @@ def directly(argv: list[str], **how: Any) -> dict[str, Any]:
         )
     except subprocess.TimeoutExpired:
         return {"retcode": 124, "stderr": f"it did not end within {how['timeout']} s"}
-    return {"retcode": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
+    return {"retcode": done.returncode, "stdout": done.stdout.rstrip(), "stderr": done.stderr.rstrip()}
 
 
 @contextlib.contextmanager

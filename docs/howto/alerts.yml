@@ -26,6 +26,22 @@ groups:
           summary: "{{ $labels.instance }} has a fault of its LUNs, client network or server"
           remedy: salt-run hadb.status
 
+      - alert: DatabaseMonitorStopped
+        # A monitor that stops takes its metrics along.
+        expr: (max_over_time(hadb_service_ok[7d]) unless hadb_service_ok) and on (instance) up == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "hadb-monitor does not run on {{ $labels.instance }}: lost LUNs or a lost client network move nothing"
+          remedy: systemctl status hadb-monitor
+
+      - alert: DatabaseCertificateExpires
+        expr: hadb_certificate_end_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The server's certificate on {{ $labels.instance }} expires within two weeks
+          remedy: docs/howto/tls.md
+
       - alert: DatabaseCannotMove
         expr: hadb_fit == 0
         for: 5m

@@ -1,5 +1,6 @@
 # A backup every night on the active node, and the binlog archive; without hadb:backup:directory nothing is installed.
 # Scope: node. Safe to run again; a backup that is under way goes on.
+{% from "hadb/release.jinja" import release with context %}
 {% from "hadb/map.jinja" import hadb with context %}
 {% set backup, settings, systemd = hadb.backup, "/etc/hadb/backup.conf", "/etc/systemd/system/" %}
 {% set units = ["hadb-backup.timer", "hadb-backup.service", "hadb-log.service"] %}
@@ -24,6 +25,7 @@ hadb leaves no {{ unit }}:
 {% if wanted %}
 include:
   - hadb.package
+  - hadb.package.code
 
 hadb backup has {{ settings }}:
   file.managed:
@@ -37,20 +39,20 @@ hadb backup has {{ settings }}:
       - cluster={{ hadb.cluster_name }}
       - nodes={{ hadb.nodes | sort | join(" ") }}
       - config={{ hadb.database.config_file }}
+      - datadir={{ hadb.database.datadir }}
       - socket={{ hadb.database.socket }}
     - user: root
     - group: root
     - mode: '0644'
     - makedirs: True
     - dir_mode: '0755'
-{% set code = salt["hadb.version"]().core_path.rpartition("/")[0] %}
 {% for unit in units %}
 hadb backup has {{ unit }}:
   file.managed:
     - name: {{ systemd ~ unit }}
     - source: salt://hadb/files/{{ unit }}
     - template: jinja
-    - context: {{ {"at": backup.at, "python": grains.pythonexecutable, "code": code} | json }}
+    - context: {{ {"at": backup.at, "release": release} | json }}
     - user: root
     - group: root
     - mode: '0644'
@@ -62,7 +64,11 @@ hadb backup starts {{ unit.partition(".")[0] }}:
     - watch:
       - file: hadb backup has {{ unit }}
       - file: hadb backup has {{ settings }}
+{% if unit == "hadb-log.service" %}
+      - hadb: hadb code is installed
+{% endif %}
     - require:
+      - hadb: hadb code is installed
       - sls: hadb.package
       - file: hadb backup has hadb-backup.service
 {% endfor %}

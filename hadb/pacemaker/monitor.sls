@@ -1,13 +1,17 @@
-# The monitor of what Pacemaker cannot see: client network, LUNs, commits, and connections that a failover leaves.
+# The monitor of what Pacemaker cannot see: client network, LUNs, commits, readiness, and connections that a failover leaves.
 # Scope: node. Safe to run again; touches neither the cluster's configuration nor the database.
+{% from "hadb/release.jinja" import release with context %}
 {% from "hadb/map.jinja" import hadb with context %}
-{% set called, vips, ours = salt["hadb.interfaces"](), {}, [] %}
-{% for name, vip in hadb.vips.items() %}{% do vips.update({name: [vip.address, called[vip.interface]]}) %}{% endfor %}
+{% set called, vips, witnesses, ours = salt["hadb.interfaces"](), {}, {}, [] %}
+{% for name, vip in hadb.vips.items() %}
+{% do vips.update({name: [vip.address, called[vip.interface]]}) %}
+{% do witnesses.update({name: vip.get("witnesses", [])}) %}
+{% endfor %}
 {% for node in hadb.nodes.values() %}
 {% do ours.extend([node.address] + node.links + ([node.bmc.address] if node.bmc is defined else [])) %}
 {% endfor %}
 {% set database = {} %}
-{% for key in ("flavour", "port", "datadir", "socket", "pid_file", "error_log", "config_file") %}
+{% for key in ("flavour", "port", "datadir", "socket", "pid_file", "error_log", "config_file", "binary", "user") %}
 {% do database.update({key: hadb.database[key]}) %}
 {% endfor %}
 {% if hadb.database.tls is defined %}{% do database.update({"tls": true}) %}{% endif %}
@@ -19,12 +23,13 @@
     "database": database,
     "backups": hadb.backup.get("directory", ""),
     "vips": vips,
+    "witnesses": witnesses,
     "ours": ours | sort,
     "failover_after": hadb.storage.get("failover_after", 0),
   } %}
-{% set code = salt["hadb.version"]().core_path.rpartition("/")[0] %}
 include:
   - hadb.package
+  - hadb.package.code
 
 hadb monitor knows what to look at:
   file.managed:
@@ -41,7 +46,7 @@ hadb monitor has its unit:
     - name: /etc/systemd/system/hadb-monitor.service
     - source: salt://hadb/files/hadb-monitor.service
     - template: jinja
-    - context: {{ {"python": grains.pythonexecutable, "code": code} | json }}
+    - context: {{ {"release": release} | json }}
     - user: root
     - group: root
     - mode: '0644'
@@ -52,5 +57,6 @@ hadb monitor runs:
     - watch:
       - file: hadb monitor knows what to look at
       - file: hadb monitor has its unit
+      - hadb: hadb code is installed
     - require:
       - sls: hadb.package

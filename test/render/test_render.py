@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -55,7 +56,9 @@ def test_a_node_s_own_names_of_its_interfaces_reach_cables_agents_and_fitness(mi
     assert cables["settings"]["interfaces"] == ["ens2f0", "ens2f1"]
     files = {one["name"]: one for one in site.cmd("state.show_low_sls", "hadb.pacemaker.fitness")}
     assert files["/etc/hadb/interfaces"]["contents"][1:] == ["eth2 ens2f0", "eth3 ens2f1", "eth0 eno1np0"]
-    assert "interfaces=eno1np0" in files["/etc/hadb/fitness.conf"]["contents"]
+    assert {nic for _, nic in json.loads(files["/etc/hadb/monitor.json"]["contents"])["vips"].values()} == {
+        "eno1np0"
+    }
 
 
 def test_a_site_with_backups_has_a_timer_on_each_node(minion):

@@ -10,6 +10,7 @@ from hadblab import ssh
 from scenario.at_once import of_each
 from scenario.client.writer import Writer
 from scenario.faults.faults import PIDS
+from scenario.faults.faults_monitor import without_salt
 from scenario.formula import pillars
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import failed, minions
@@ -124,6 +125,22 @@ def test_deleted_rows_come_back_from_a_backup_and_its_binlogs(site: Lab) -> None
     _restore(site, f"until={moment}")
     assert _rows(site) == rows
     _wait_status(site, "OK: ")
+
+
+def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
+    home = _home(site)
+    with without_salt(site):
+        before = set(site.ask(home, "ls /backup").stdout.split())
+        site.ask(home, "systemctl restart hadb-log && systemctl start hadb-backup", timeout=_SECONDS)
+        (made,) = set(site.ask(home, "ls /backup").stdout.split()) - before
+        site.ask(home, f"test -s /backup/{made}/ibdata1")
+        _sql(site, "INSERT INTO images VALUES (200)")
+        archived = "grep -qs 'VALUES (200)' /backup/log-*/* && hadb-status"
+        until(
+            lambda: not site.ask(home, archived, check=False).returncode,
+            _SECONDS,
+            "it is not archived, or not OK",
+        )
 
 
 def test_a_lost_data_directory_comes_back(site: Lab) -> None:

@@ -59,12 +59,13 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     running, configured = _processes(lab), _settings(lab)
     # As a schedule would, before anybody has synced the minions.
     for told in document(lab.apply()).values():
-        assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in "".join(told), told
+        assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in str(told), told
     build(lab)
     assert _processes(lab) == running, "something was restarted by the upgrade"
     before_1_0 = release.name in released.BEFORE_1_0
     changed = released.differences(configured, _settings(lab))
-    assert (released.unannounced(changed) if before_1_0 else changed) == []
+    assert released.unannounced(changed) == []
+    assert before_1_0 or all(released.HEALTH_RULE in line for line in changed), changed
     told = document(
         lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
     )
@@ -80,6 +81,9 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     with released.in_place(release):
         build(lab)
     assert _processes(lab) == running, "something was restarted on the way back"
+    assert not [place for place in _settings(lab) if released.HEALTH_RULE in place]
+    if not before_1_0:
+        stage.wait_told("OK: ")
 
 
 def _has_snapshots(stage: Stage) -> bool:

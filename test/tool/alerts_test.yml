@@ -23,6 +23,8 @@ tests:
       - {series: 'hadb_backup_timestamp_seconds{job="node"}', values: '0+3600x40'}
       - {series: 'hadb_archive_timestamp_seconds{job="node"}', values: '0+3600x40'}
       - {series: 'hadb_backup_ok', values: '1x40'}
+      - {series: 'up{instance="db1"}', values: '1x40'}
+      - {series: 'hadb_certificate_end_timestamp_seconds{instance="db1"}', values: '31536000x40'}
       - {series: 'ha_cluster_pacemaker_resources{instance="db3",resource="fence-db4",node="",role="stopped",status="active"}', values: '1x30 0x9'}
       - {series: 'ha_cluster_pacemaker_nodes{instance="db3",node="db3",status="standby"}', values: '0x30 1x9'}
     promql_expr_test:
@@ -48,6 +50,9 @@ tests:
       - {series: 'hadb_backup_timestamp_seconds{job="node"}', values: '0x600'}
       - {series: 'hadb_archive_timestamp_seconds{job="node"}', values: '0x600'}
       - {series: 'hadb_backup_ok', values: '0x600'}
+      - {series: 'hadb_service_ok{instance="db2"}', values: '1x100'}
+      - {series: 'up{instance="db2"}', values: '1x600'}
+      - {series: 'hadb_certificate_end_timestamp_seconds{instance="db1"}', values: '864000x600'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 48h
@@ -57,7 +62,9 @@ tests:
           - {labels: '{alertname="DatabaseBackupFault"}', value: 1}
           - {labels: '{alertname="DatabaseBackupLate"}', value: 1}
           - {labels: '{alertname="DatabaseCannotMove"}', value: 1}
+          - {labels: '{alertname="DatabaseCertificateExpires"}', value: 1}
           - {labels: '{alertname="DatabaseDown"}', value: 1}
+          - {labels: '{alertname="DatabaseMonitorStopped"}', value: 1}
           - {labels: '{alertname="DatabaseNotServing"}', value: 1}
           - {labels: '{alertname="DatabaseServiceFault"}', value: 1}
           - {labels: '{alertname="DatabaseFencingFails"}', value: 1}

@@ -221,3 +221,14 @@ def test_a_mount_point_that_is_a_symbolic_link_is_refused(mounted: Mounted) -> N
     # Not CONFIGURED: the other node may have a directory there, and has to be tried.
     assert mounted.does("start") == ARGS
     assert mounted.device not in mounted.run(["cat", "/proc/mounts"]).stdout
+
+
+@pytest.mark.parametrize("plant", ["ln -s {outside}", "ln -s {outside}.new", "mkfifo", "mkdir"])
+def test_a_plant_under_the_monitors_file_name_is_neither_written_to_nor_a_failure(mounted: Mounted, plant: str) -> None:
+    outside = mounted.mount_point.with_name("of-root")
+    outside.write_text("precious")
+    assert mounted.does("start") == SUCCESS
+    assert mounted.run([*plant.format(outside=outside).split(), f"{mounted.mount_point}/.hadb-monitor"]).returncode == 0
+    assert mounted.does("monitor", depth=20) == SUCCESS
+    assert [path.read_text() for path in outside.parent.glob("of-root*")] == ["precious"]
+    assert mounted.does("stop") == SUCCESS

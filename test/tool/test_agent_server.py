@@ -380,3 +380,18 @@ def test_temporary_files_are_not_in_memory(db: Database) -> None:
     db.environment["HADB_MOUNTS"] = "/run/mounts"
     db.started()
     assert db.node.sql("SELECT @@tmpdir") == "/var/tmp"
+
+
+def test_links_and_fifos_of_the_servers_account_touch_nothing_outside_and_hold_nothing_up(db: Database) -> None:
+    datadir, outside = db.run.parent / "dbmnt/mysql", db.run / "of-root"
+    outside.write_text("precious")
+    (datadir / ".hadb-unlogged").unlink(missing_ok=True)
+    (datadir / ".hadb-unlogged").symlink_to("/run/of-root.new")
+    (datadir / ".hadb-monitor").symlink_to("/run/of-root")
+    kill(db.started(), signal.SIGSTOP)
+    (pid_file,) = db.run.glob("mysqld/*.pid")
+    pid_file.unlink()
+    os.mkfifo(pid_file)
+    assert db.does("monitor", depth=10) == GENERIC
+    assert db.does("stop") == SUCCESS
+    assert [path.read_text() for path in db.run.glob("of-root*")] == ["precious"]

@@ -411,7 +411,7 @@ def test_a_healthy_pair_is_ready_to_take_over(built):
         (
             ("crm_attribute", "--node={}", "--name=fail-count-db-lvm#start_0", "--update=INFINITY", "--lifetime=reboot"),
             "db-lvm has failed there",
-            "`crm resource cleanup db-lvm {}`",
+            "`salt-call --local pacemaker.cleanup db-lvm`",
         ),
         (
             ("crm", "-F", "configure", "location", "site", "db-fs", "-inf:", "{}"),

@@ -15,8 +15,8 @@ from corosync_pair import NODES, Pair, pair, until
 from joined_module import corosync as joined
 
 from hadb_core.corosync import corosync_conf, corosync_wanted
-from hadb_core.effects import attributes
 from hadb_core.errors import CommandFailed, Refused
+from hadb_core.status import reports
 
 pytestmark = [
     pytest.mark.timed,
@@ -207,7 +207,7 @@ def test_a_silent_node_is_told_while_a_long_token_still_waits_for_it(nodes: Pair
     formed(nodes, corosync)
 
     def told() -> list[str]:
-        return [one.code for one in attributes.of_heartbeat(nodes.run_all("db1"), str(nodes.scratch / "db1/corosync.conf"))]
+        return [one.code for one in reports.of_heartbeat(nodes.run_all("db1"), str(nodes.scratch / "db1/corosync.conf"))]
 
     assert told() == []
     nodes.kill("db2")

@@ -9,12 +9,11 @@ import socket
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 from scenario.wait import until
 
-from hadb_core.monitor import clients, packets
+from hadb_core.monitor import clients, netlink, packets, vips
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 _NEW_NETWORK = 0x40000000
@@ -64,10 +63,9 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
     # One socket for both protocols, as with bind_address '*'.
     listener = old.does(lambda: socket.create_server(("", 3306), family=socket.AF_INET6, dualstack_ipv6=True))
     with listener, client.does(socket.create_connection, (vip, 3306)) as waiting, listener.accept()[0]:
-        tables = "".join(
-            old.does(Path(f"/proc/thread-self/net/{name}").read_text) for name in ("tcp", "tcp6")
-        )
-        (known,) = clients.unpacked(clients.packed(list(clients.connections(tables, [vip], 3306))))
+        (known,) = clients.unpacked(clients.packed(old.does(list, netlink.connections(3306))))
+        assert (known.vip, known.client) == (vip, address)
+        assert vip in old.does(netlink.addresses, "eth0") and old.does(netlink.addresses, "eth1") == []
         old.ip(f"link set eth0 netns {new.id}")
         new.ip(*serve)
         until(lambda: new.does(packets.neighbours, "eth0", [address]), 30, "the link is not back")
@@ -79,3 +77,23 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
         )
         with pytest.raises(ConnectionResetError):
             waiting.recv(1)
+
+
+def test_the_peers_connection_to_a_vip_never_reaches_the_server_and_a_failure_has_its_reason(
+    hosts: list[Host],
+) -> None:
+    passive, active, _ = hosts
+    passive.ip(f"link add eth0 type veth peer name eth0 netns {active.id}")
+    assert passive.does(vips.connect, "192.0.2.50", 3306) == "", "without a route nothing is known"
+    passive.ip("address add 192.0.2.12/24 dev eth0", "link set eth0 up")
+    active.ip("address add 192.0.2.50/24 dev eth0", "link set eth0 up")
+    until(
+        lambda: passive.does(vips.connect, "192.0.2.50", 3306) == "connection refused",
+        30,
+        "it is not refused",
+    )
+    with active.does(socket.create_server, ("", 3306)) as listener:
+        assert passive.does(vips.connect, "192.0.2.50", 3306) == ""
+        assert select.select([listener], [], [], 0.5)[0] == []
+        active.ip("route add blackhole 192.0.2.12/32")
+        assert passive.does(vips.connect, "192.0.2.50", 3306) == "no answer"

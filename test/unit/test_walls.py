@@ -15,16 +15,17 @@ DOORS = {
     "corosync": set(),
     "fencing": set(),
     "pacemaker": {"storage"},
-    "monitor": {"pacemaker", "storage", "database", "corosync", "effects"},
+    "status": {"pacemaker", "storage", "database", "effects"},
+    "monitor": {"pacemaker", "storage", "database", "corosync", "effects", "status"},
     "adoption": {"pacemaker", "database", "corosync"},
     "past": set(),
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage"},
 }
 
-ACTING = {"effects", "backup", "monitor"}
+ACTING = {"effects", "backup", "status", "monitor"}
 # What reaches the world: modules, and methods wherever they come from.
-WORLD = ("hadb_core.files", "hadb_core.process.run", "hadb_core.process.directly", "hadb_core.daemon", "salt",
+WORLD = ("hadb_core.files", "hadb_core.untrusted", "hadb_core.process.run", "hadb_core.process.directly", "salt",
          "subprocess", "socket", "shutil", "fcntl", "urllib.request", "threading")
 TOUCHES = {"open", "read_text", "read_bytes", "write_text", "exists", "is_dir", "is_file", "is_mount", "iterdir",
            "glob", "stat", "statvfs", "sleep", "monotonic", "time", "now"}

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 KEPT, CHANGED, REFUSED = "kept", "changed", "refused"
+# Beside these in the answer of the node that has the volume mounted: its mount point.
+HAS_VOLUME = "mounted"
 AT_ONCE = "at once"
 _SECRET = re.compile(r"(?:passw(?:or)?d|secret|community|hexadecimal_kg|sst_auth|totem\.key)$", re.IGNORECASE)
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.backup import binlog, share
 from hadb_core.backup.instance import Instance
 from hadb_core.database import db_binlog
@@ -116,7 +116,7 @@ def _extend(instance: Instance, source: Path, have: binlog.Scan, is_over: bool) 
 
 
 def _read(instance: Instance, source: Path, first: bytes, offset: int, size: int) -> bytes:
-    with source.open("rb") as file:
+    with untrusted.opened(source) as file:
         data = os.pread(file.fileno(), size, offset)
         same = binlog.head_of(file) == first and instance.volume.datadir.stat().st_ino == instance.inode
         if not same or len(data) != size:

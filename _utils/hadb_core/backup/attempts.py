@@ -6,10 +6,11 @@ import contextlib
 import datetime
 import json
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.errors import Refused
 
 OF_NODE = Path("/var/lib/hadb/backup.json")
@@ -19,9 +20,9 @@ _OF_DATABASE = ".hadb-backup"
 
 def last(datadir: Path | None = None) -> dict[str, str]:
     """Return ``{"at": ISO time, "error": text}`` of a database, or of this node; nothing if there was none."""
-    said: dict[str, str] = json.loads(files.read(datadir / _OF_DATABASE if datadir else OF_NODE) or "{}")
-    if "process" in said and said["process"] != _process(said["process"].split()[0]):
-        return {"at": said["at"], "error": "it was interrupted"}
+    said = untrusted.strings(datadir / _OF_DATABASE if datadir else OF_NODE)
+    if "process" in said and said["process"] != _process(said["process"].partition(" ")[0]):
+        return {"at": said.get("at", ""), "error": "it was interrupted"}
     return said
 
 
@@ -46,5 +47,7 @@ def recorded(datadir: Path) -> Iterator[None]:
 
 def _process(pid: str) -> str:
     """Return a process's id and start time: ids are used again."""
+    if not re.fullmatch(r"[0-9]{1,10}", pid):
+        return ""
     stat = (files.read(f"/proc/{pid}/stat") or "").rpartition(")")[2].split()
     return f"{pid} {stat[19]}" if stat and stat[0] != "Z" else ""

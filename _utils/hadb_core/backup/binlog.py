@@ -16,6 +16,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
+from hadb_core import untrusted
+
 _MAGIC = b"\xfebin"
 _HEADER = struct.Struct("<IBIIIH")  # time, type, server id, size, end position, flags
 _IN_USE = 21  # offset of the flag that the server clears when it closes the file
@@ -85,7 +87,7 @@ def number(name: str) -> int:
 def head(path: Path) -> bytes:
     """Return a binlog's first event, which tells it from others of its name; nothing where it has none."""
     try:
-        with path.open("rb") as file:
+        with untrusted.opened(path) as file:
             return head_of(file)
     except FileNotFoundError:
         return b""
@@ -107,7 +109,7 @@ def head_of(file: BinaryIO) -> bytes:
 
 def is_encrypted(path: Path) -> bool:
     """Return whether only the server can read a binlog."""
-    with path.open("rb") as file:
+    with untrusted.opened(path) as file:
         if head_of(file):
             second = file.read(_HEADER.size)
             # In a copy that the server has decrypted, this event is flagged as one to ignore.
@@ -125,7 +127,7 @@ def stop_event(first: bytes, at: int, time: int) -> bytes:
 
 def glance(path: Path) -> Scan:
     """Return what :func:`scan` does; of a closed file only both ends are read."""
-    with path.open("rb") as file:
+    with untrusted.opened(path) as file:
         first = head_of(file)
         length = file.seek(0, os.SEEK_END)
         file.seek(max(0, length - 512))
@@ -146,7 +148,7 @@ def scan(path: Path, *, resume: int = 0, since: int = 0, until: float = math.inf
         Stop before the first transaction behind this offset that is of this time or later.
     """
     found = Scan(path)
-    with path.open("rb") as file:
+    with untrusted.opened(path) as file:
         first = head_of(file)
         if not first:
             found.fault = "has no valid header"

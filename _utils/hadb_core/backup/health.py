@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from hadb_core.backup.timelines import told
-from hadb_core.notices import Notice
+from hadb_core.findings import Finding, finding
 
 LAG = 30  # s
 OVERDUE = 36 * 3600  # s: a day, and half of one for a backup that takes its time
-UNLOGGED = Notice(
+UNLOGGED = finding(
     "binlog-off",
     "the server writes no binary log yet",
     "`salt-run hadb.pending apply=True`, or `hadb:backup:log: false`",
@@ -39,28 +39,28 @@ class Health:
     unlogged: bool = False
 
 
-def verdict(health: Health, directory: str, now: float) -> Notice | None:
+def verdict(health: Health, directory: str, now: float) -> Finding | None:
     """Return the gravest fault."""
     if now - health.through > LAG:
         why = health.error or "it hangs, or is too slow"
         found = f"nothing is archived to {directory} since {told(health.through)}: {why}"
-        return Notice(
+        return finding(
             "archive-lag", found, f"`df {directory}` and `journalctl -u hadb-log` on the active node"
         )
     if health.failure:
-        return Notice(
+        return finding(
             "backup-failed", f"the last backup failed: {health.failure}", f"fix that, then {_BACKUP}"
         )
     if health.unlogged:
         return UNLOGGED
     if health.made == 0:
-        return Notice("backup-missing", f"there is no backup yet in {directory}", _BACKUP)
+        return finding("backup-missing", f"there is no backup yet in {directory}", _BACKUP)
     if health.made and now - health.made > OVERDUE:
         found = f"the newest backup is {(now - health.made) // 3600:.0f} hours old"
-        return Notice("backup-late", found, "`systemctl status hadb-backup.timer` on the active node")
+        return finding("backup-late", found, "`systemctl status hadb-backup.timer` on the active node")
     if health.hole:
         found = f"point-in-time recovery does not reach the present: {health.hole}"
-        return Notice("archive-hole", found, _BACKUP)
+        return finding("archive-hole", found, _BACKUP)
     return None
 
 

@@ -79,6 +79,11 @@ def clone(run_all: RunAll, socket: str, target: Path) -> None:
         db_client.execute(
             run_all, f"CLONE LOCAL DATA DIRECTORY = {db_sql.text(str(copy))};\n", socket, timeout=None
         )
+        # Taken back first, so that the server's account cannot put a link in the copy's place any more.
+        os.chown(nest, 0, 0)
+        nest.chmod(0o700)
+        if copy.is_symlink():
+            raise HadbError(f"the server has left a link in the place of its copy, {copy}")
         run(run_all, ["chown", "--recursive", "root:root", str(copy)], timeout=None)
         copy.chmod(0o700)
         copy.rename(target)

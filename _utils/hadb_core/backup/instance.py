@@ -5,13 +5,14 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import hashlib
-import json
+import os
+import re
 import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.backup import binlog, records, share, timelines
 from hadb_core.backup.timelines import History, Timeline
 from hadb_core.database import db_datadir
@@ -22,6 +23,7 @@ RECORD = ".hadb-timeline"
 # Left by whoever sees the server run without a binlog, the resource agent too: no log shows such writes.
 UNLOGGED = ".hadb-unlogged"
 LOCK = "/run/hadb-timeline.lock"
+_BASENAME = re.compile(r"[^\0*?[]{0,1000}[^\0*?[/]")
 _WHERE = "SELECT JSON_OBJECT('datadir', @@datadir, 'logs', IF(@@log_bin, @@log_bin_basename, ''));\n"
 
 
@@ -56,7 +58,7 @@ def running(run_all: RunAll, socket: str) -> Volume:
     (said,) = db_client.query(run_all, _WHERE, socket)
     volume, logs = stopped(run_all, said["datadir"]), Path(said["logs"])
     if not said["logs"]:
-        (volume.datadir / UNLOGGED).touch()
+        untrusted.touch(volume.datadir / UNLOGGED)
         return volume
     inside = logs.is_relative_to(volume.datadir)
     return volume._replace(basename=str(logs.relative_to(volume.datadir) if inside else logs))
@@ -92,7 +94,7 @@ def look(volume: Volume, catalog: share.Catalog, *, note: bool = True) -> Instan
             or (not said and current.name in catalog.archived)
             or timelines.seen(known, volume.filesystem, float("inf"))[0] != current
             or not _continues(said.get("anchor"), logs)
-            or ((datadir / UNLOGGED).exists() and (logs or current.parent))
+            or (os.path.lexists(datadir / UNLOGGED) and (logs or current.parent))
         ):
             first = binlog.number(logs[-1].name) if logs else 1
             current = timelines.following(known, volume.filesystem, now)._replace(first=first)
@@ -122,16 +124,28 @@ def logs_of(volume: Volume) -> list[Path]:
 
 
 def _recorded(datadir: Path) -> Mapping[str, Any]:
+    """Return the record; nothing for a malformed one, which the server's account can write with a right checksum."""
     try:
-        return records.read(datadir / RECORD)
-    except (FileNotFoundError, ValueError):
+        said = records.read(datadir / RECORD)
+        history = timelines.loaded(said["history"])
+        is_sound = (
+            said["timeline"] in history
+            and timelines.is_sound(history)
+            and _BASENAME.fullmatch(said["basename"])
+            and (said["anchor"] is None or [type(part) for part in said["anchor"]] == [str, str])
+        )
+    except (FileNotFoundError, ValueError, TypeError, KeyError):
         return {}
+    return said if is_sound else {}
 
 
 def _unrecorded(volume: Volume) -> Timeline:
     """Return the timeline of a new instance, or of one from the time of backup format 1."""
-    made = json.loads(files.read(volume.datadir / db_datadir.MARKER) or "{}")
-    return timelines.by_name(f"log-{volume.filesystem}-{made.get('restored', 'first')}")
+    restored = untrusted.strings(volume.datadir / db_datadir.MARKER).get("restored", "")
+    with contextlib.suppress(ValueError):
+        if timelines.STAMP.fullmatch(restored):
+            return timelines.by_name(f"log-{volume.filesystem}-{restored}")
+    return timelines.by_name(f"log-{volume.filesystem}-first")
 
 
 def _anchor(log: Path) -> list[str] | None:

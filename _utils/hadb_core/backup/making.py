@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.backup import (
     binlog,
     hot_copy,
@@ -47,7 +47,7 @@ def make(
     tell(f"Backing up to {site.directory}")
     before = instance.look(volume, catalog)
     tables = [path for name in db_facts.UPGRADE_FILES if (path := volume.datadir / name).exists()]
-    tables_of = files.text(tables[0]).strip("\0\n") if tables else server
+    tables_of = (untrusted.text(tables[0]).strip("\0\n") if tables else "") or server
     try:
         if flavour == "mysql":
             hot_copy.clone(run_all, site.socket, draft)

@@ -8,9 +8,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, untrusted
 
 FORMAT = 2
+_LARGEST = 1 << 28  # bytes; a manifest has about 200 for each file of the backup
 
 
 def write(path: Path, record: Mapping[str, Any]) -> None:
@@ -24,12 +25,12 @@ def write(path: Path, record: Mapping[str, Any]) -> None:
 def read(path: Path) -> dict[str, Any]:
     """Return a record; those of format 1 have no checksum. Raises OSError, or ValueError for a damaged one."""
     try:
-        record = dict(json.loads(path.read_bytes()))
-    except (ValueError, TypeError):
+        record = dict(json.loads(untrusted.content(path, _LARGEST)))
+    except (ValueError, TypeError, RecursionError, untrusted.Unsafe):
         raise ValueError(f"{path.name} is not valid JSON") from None
     if {"format", "sha256"} & record.keys() and record.pop("sha256", "") != _digest(record):
         raise ValueError(f"{path.name} has a wrong checksum")
-    if record.get("format", 1) > FORMAT:
+    if record.get("format", 1) not in range(FORMAT + 1):
         raise ValueError(f"{path.name} has format {record['format']}, of a later release of hadb")
     return record
 

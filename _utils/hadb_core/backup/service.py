@@ -8,12 +8,14 @@ from __future__ import annotations
 import dataclasses
 import time
 
-from hadb_core import daemon, files, notices
+from hadb_core import notices
 from hadb_core.backup import archive, attempts, health, instance, recovery, settings, share
+from hadb_core.effects import daemon, places
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import directly
 
 _TICK = 1  # s
+_REPUBLISH = 10  # s; Pacemaker forgets attributes when it restarts
 _HOLE = 10  # s between two looks at a hole
 _SURVEY = 300  # s between two looks at the whole backup directory
 
@@ -28,11 +30,11 @@ class Watch:
     def run(self) -> None:
         """Work for ever."""
         while True:
-            if server := files.changed(self._site.socket):
+            if server := self._site.server():
                 known = self.health = self.health or health.Health(time.time())
                 try:
                     volume = instance.running(directly, self._site.socket)
-                    while server == files.changed(self._site.socket):
+                    while server == places.socket_made(self._site.socket):
                         self._follow(volume, server, known)
                 except (HadbError, OSError) as error:
                     known.error = error.reason if isinstance(error, Refused) else str(error)
@@ -48,7 +50,7 @@ class Watch:
         archiver, surveyed = archive.Archiver(directly, catalog.directory, site.socket), ""
         for tick in range(_SURVEY // _TICK):
             here = instance.look(volume, catalog)
-            if server != files.changed(site.socket) or attempt != attempts.last(volume.datadir):
+            if server != places.socket_made(site.socket) or attempt != attempts.last(volume.datadir):
                 return
             if not here:
                 raise HadbError(f"{volume.datadir} holds no instance")
@@ -76,12 +78,15 @@ def main() -> None:
     """Report once a second."""
     site, reporter, before = settings.read(), daemon.Reporter("hadb-backup.prom"), ""
     watch = Watch(site)
-    for _ in daemon.seconds(watch.run):
+    for second, _ in enumerate(daemon.seconds(watch.run)):
+        if second % _REPUBLISH == 0:
+            reporter.forget()
         known, now = watch.health and dataclasses.replace(watch.health), time.time()
         said = notices.written(health.verdict(known, site.directory, now) if known else None)
         if said != before:
             print(before := said, flush=True)
-        reporter.tell({notices.BACKUP: said}, health.gauges(known, now) if known else {})
+        reporter.publish({notices.BACKUP: said})
+        reporter.export(health.gauges(known, now) if known else {})
 
 
 if __name__ == "__main__":

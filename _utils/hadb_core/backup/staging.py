@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import IO
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.backup import binlog, manifest, progress, share, trial
 from hadb_core.backup.continuity import Segment
 from hadb_core.backup.timelines import Backup
@@ -83,7 +83,7 @@ def replay(segments: Sequence[Segment], copy: Path, tell: progress.Tell) -> None
     with _session(trial.SOCKET) as session:
         for path, start, end in segments:
             with (
-                path.open("rb") as log,
+                untrusted.opened(path) as log,
                 feeding([db_client.which(db_binlog.PROGRAMS), *options], session) as tool,
             ):
                 tool.write(binlog.head_of(log))

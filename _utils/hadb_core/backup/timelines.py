@@ -6,6 +6,7 @@ A timeline is one unbroken sequence of binlogs. A restore starts a new one, whic
 from __future__ import annotations
 
 import datetime
+import itertools
 import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -136,6 +137,17 @@ def loaded(recorded: Iterable[Mapping[str, Any]]) -> dict[str, Timeline]:
     """Return what :func:`dumped` was given."""
     read = (Timeline(**one) for one in recorded)
     return {one.name: one._replace(fork=Position(*one.fork) if one.fork else None) for one in read}
+
+
+def is_sound(history: History) -> bool:
+    """Return whether loaded timelines have the types that hadb writes, and none descends from itself."""
+    for one in history.values():
+        numbers = (one.began, one.first, *(one.fork or ()))
+        if not NAME.fullmatch(one.name) or not all(isinstance(number, int | float) for number in numbers):
+            return False
+        if len(list(itertools.islice(ancestry(history, one), len(history) + 2))) > len(history) + 1:
+            return False
+    return True
 
 
 def seen(history: History, filesystem: str, moment: float) -> list[Timeline]:

@@ -37,7 +37,7 @@ def section(device: Mapping[str, Any] | None) -> Section:
         "mode": "sync",
         "exec_database": f'/usr/bin/grep -qF " {device["mount_point"]} " /proc/mounts',
     }
-    own = _entries({"model": "net", "votes": 1, "timeout": _TIMEOUT})
+    own = _entries({"model": "net", "votes": 1, "timeout": device.get("timeout", _TIMEOUT)})
     inner = Section(
         "device", (*own, Section("net", _entries(net)), Section("heuristics", _entries(heuristics)))
     )

@@ -7,16 +7,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from hadb_core.database import db_apparmor, db_facts, db_tls
+from hadb_core.findings import Finding, finding
 
-Reason = dict[str, Any]
 # In the kernel's table of sockets: the column, and what it says of one that listens.
 _CONDITION, _LISTENS = 3, "0A"
 _DAYS_BEFORE = 14  # a certificate is told so long before it expires
-
-
-def reason(found: str, remedy: str, warning: bool = False) -> Reason:
-    """Return one reason as the proof "takeover" takes it; a warning does not keep the database from running."""
-    return {"found": found, "remedy": remedy, **({"warning": True} if warning else {})}
 
 
 def login(document: Mapping[str, Any]) -> tuple[str, int, str, str] | None:
@@ -29,7 +24,7 @@ def login(document: Mapping[str, Any]) -> tuple[str, int, str, str] | None:
     return None
 
 
-def other_release(installed: str, running: str) -> Iterator[Reason]:
+def other_release(installed: str, running: str) -> Iterator[Finding]:
     """Yield what a takeover between two releases of the server leads to.
 
     installed, running
@@ -40,19 +35,20 @@ def other_release(installed: str, running: str) -> Iterator[Reason]:
         return
     names = f"{old[0]}.{old[1]}", f"{new[0]}.{new[1]}"
     if old < new:
-        yield reason(
+        yield finding(
+            "server-older",
             f"the database server is {names[0]}, but the data is of {names[1]}",
             "upgrade the server's package here",
         )
     elif old > new:
-        yield reason(
+        yield finding(
+            "server-newer",
             f"the database server is {names[0]}, the running one {names[1]}: a failover changes the data for good",
             "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
-            warning=True,
         )
 
 
-def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]) -> Iterator[Reason]:
+def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield that AppArmor lacks hadb's rules; ``facts`` as of :func:`hadb_core.effects.places.apparmor`."""
     places = [database["socket"], database["pid_file"], database["error_log"]]
     rules = db_apparmor.rules(
@@ -60,13 +56,14 @@ def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]
     )
     wanted = db_apparmor.override(database["flavour"], rules, facts["profiles"], facts["local"])
     if facts["enabled"] and wanted and wanted.text != facts["local"]:
-        yield reason(
+        yield finding(
+            "apparmor",
             f"AppArmor does not let the server use {database['datadir']}",
             "run `state.apply hadb.database.apparmor` on this node",
         )
 
 
-def taken(port: int, tables: Sequence[str]) -> Iterator[Reason]:
+def taken(port: int, tables: Sequence[str]) -> Iterator[Finding]:
     """Yield that a program listens on the database's port.
 
     tables
@@ -79,31 +76,34 @@ def taken(port: int, tables: Sequence[str]) -> Iterator[Reason]:
         if len(fields) > _CONDITION and fields[_CONDITION] == _LISTENS
     }
     if f"{port:04X}" in listening:
-        yield reason(
-            f"another program listens on port {port}", "`ss -ltnp` on this node names it; stop and disable it"
+        yield finding(
+            "port-taken",
+            f"another program listens on port {port}",
+            "`ss -ltnp` on this node names it; stop and disable it",
         )
 
 
-def removed(datadir: str) -> Reason:
+def removed(datadir: str) -> Finding:
     """Return that the server runs on files that somebody has removed: it works on with what it had open."""
-    return reason(
+    return finding(
+        "files-removed",
         f"the files of the running database are gone from {datadir}: no node could start it again",
         "do not stop it; save what it still has (`mariadb-dump --all-databases`), then `salt-run hadb.restore until=now replace=True`",
     )
 
 
-def other_clock(offset: int, running: Mapping[str, Any]) -> Iterator[Reason]:
+def other_clock(offset: int, running: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield by how much ``NOW()`` would jump. Both in seconds from UTC; a server with a zone of its own takes it along."""
     jump = offset - int(running["offset"])
     if running["zone"] == "SYSTEM" and jump:
-        yield reason(
+        yield finding(
+            "time-zone",
             f"the time zone is not that of the running database: NOW() would jump by {jump // 60} minutes",
             "compare `timedatectl` on both nodes, then `timedatectl set-timezone ZONE`",
-            warning=True,
         )
 
 
-def certificate(name: str, path: str, ends: datetime.datetime, now: datetime.datetime) -> Iterator[Reason]:
+def certificate(name: str, path: str, ends: datetime.datetime, now: datetime.datetime) -> Iterator[Finding]:
     """Yield that a certificate of the server has expired or will soon."""
     days = (ends - now).days
     if days < _DAYS_BEFORE:
@@ -111,4 +111,6 @@ def certificate(name: str, path: str, ends: datetime.datetime, now: datetime.dat
         renew = f"put a new certificate there, on both nodes: {path}"
         if path in db_tls.SETTINGS.values():
             renew = f"renew {db_tls.WHERE}, then `salt-run hadb.deploy`"
-        yield reason(f"{name} {path} {when}", renew, warning=True)
+        yield finding(
+            "certificate-expiring" if days >= 0 else "certificate-expired", f"{name} {path} {when}", renew
+        )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-# The temporary server's own place; nobody but its user and root can enter it.
+# The temporary server's own place; only root and the server's group can enter it.
 DIRECTORY = "/run/hadb/database"
 SOCKET = f"{DIRECTORY}/mysqld.sock"
 PID_FILE = f"{DIRECTORY}/guard.pid"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import stat
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,15 @@ def is_on_volume(datadir: Path) -> bool:
 def has_instance(datadir: Path) -> bool:
     """Return whether this node has the volume's instance in a data directory."""
     return (datadir / "mysql").is_dir() and is_on_volume(datadir)
+
+
+def socket_made(path: str) -> int:
+    """Return when a server made its Unix socket, in nanoseconds; 0 where the path is absent or no socket."""
+    try:
+        found = os.lstat(path)
+    except (FileNotFoundError, NotADirectoryError):
+        return 0
+    return found.st_mtime_ns if stat.S_ISSOCK(found.st_mode) else 0
 
 
 def link(point: str) -> str:

@@ -1,10 +1,10 @@
-"""Moving a resource by a preference for a node that ends with the move, for the switchover and the monitor alike."""
+"""Moving a resource by a preference for a node that ends with the move."""
 
 from __future__ import annotations
 
 import time
 
-from hadb_core.effects import forecast
+from hadb_core.effects import cluster
 from hadb_core.process import RunAll, run
 
 # crm_exit_t of Pacemaker's include/crm/common/results.h
@@ -45,5 +45,5 @@ def busy(run_all: RunAll, timeout: float, late: float = 10) -> bool:
 
 
 def _is_online(run_all: RunAll, node: str) -> bool:
-    found = forecast.status(run_all)["nodes"][node]
+    found = cluster.status(run_all)["nodes"][node]
     return bool(found["online"] and not found["unclean"] and not found["pending"])

@@ -1,1 +1,1 @@
-"""``hadb-monitor.service``: whether clients are served, which Pacemaker cannot see. docs/failover.md."""
+"""``hadb-monitor.service``: measures what Pacemaker cannot see, and publishes it. docs/failover.md."""

@@ -1,155 +1,165 @@
-"""The monitor's main loop: each probe has a thread, one more acts, and this one reports."""
+"""The monitor's main loop. Each probe has a thread, which may hang with what it probes; this one publishes."""
 
 from __future__ import annotations
 
+import contextlib
+import sys
 import threading
 import time
 
-from hadb_core import daemon, notices
-from hadb_core.effects import attributes
+from hadb_core import notices
+from hadb_core.effects import attributes, daemon
 from hadb_core.errors import HadbError
-from hadb_core.monitor import actions, clients, disks, judge, network, node, readiness, server, votes
-from hadb_core.notices import TOLD, Notice
+from hadb_core.findings import DOWN, Finding, finding
+from hadb_core.monitor import fencing, judge, network, node, reach
+from hadb_core.monitor.certificate import Certificate
+from hadb_core.monitor.clients import Clients
+from hadb_core.monitor.disks import Disks
+from hadb_core.monitor.fail_counts import FailCounts
+from hadb_core.monitor.fitness import Fitness
+from hadb_core.monitor.peer import PeerReader
+from hadb_core.monitor.release import LunRelease
+from hadb_core.monitor.server import Server
+from hadb_core.monitor.vips import VipProbe
+from hadb_core.monitor.votes import Votes
+from hadb_core.notices import BAD
 from hadb_core.process import directly
 
-REACH = "hadb-reach"
 # Both nodes' journals note each change of it, for hadb.history.
 OUTAGE = "hadb-outage"
-_PEER = 15  # s between two questions to the peer while all is well
-_RETRY = 5  # s
-_AHEAD = 6  # s before the LUNs are given up in which Pacemaker is asked about the peer
+_RETRY = 5  # s after an action has failed
+_STUCK = 600  # s; longer than the timeouts of all commands of one action together
+_UNSTEADY = finding("network-unsteady", "its client network has been back for less than a minute", "wait")
 
 
 class Monitor:
     """The monitor of one node."""
 
     def __init__(self, here: node.Node) -> None:
-        self._node, self._link, self._reach = here, judge.Link(), judge.Reach()
-        self._disks, self._segments = disks.Disks(here), network.segments(here)
-        self._clients, self._server = clients.Clients(here), server.Server(here)
-        self._storage, self._crashes = judge.Storage(here.failover_after), actions.CrashLoop(here)
-        self._readiness, self._due, self._outage = readiness.Readiness(here), 0.0, ""
-        self._peer_is_ready, self._votes = False, votes.Votes()
+        self._node = here
+        self._reporter = daemon.Reporter("hadb-monitor.prom")
+        self._peer = PeerReader(here)
+        self._link = judge.Link()
+        self._disks = Disks(here)
+        self._segments = network.segments(here)
+        self._clients = Clients(here)
+        self._server = Server(here)
+        self._fitness = Fitness(here)
+        self._vips = VipProbe(here)
+        self._certificate = Certificate(here)
+        self._votes = Votes()
+        self._fence_test = fencing.FenceTest(here)
+        self._release = LunRelease(here, self._disks)
+        self._fail_counts = FailCounts(here)
+        self._outage = ""
+        self._acted_at = here.now
 
     def run(self) -> None:
-        """Report once a second."""
-        probes = (
+        """Publish once a second."""
+        threads = (
             self._disks.run,
+            *(segment.run for segment in self._segments),
             self._clients.run,
             self._clients.save,
             self._server.run,
-            self._readiness.run,
+            self._fitness.run,
+            self._vips.run,
+            self._certificate.run,
             self._votes.run,
+            self._fence_test.run,
+            self._act,
         )
-        reporter = daemon.Reporter("hadb-monitor.prom")
-        for _ in daemon.seconds(*probes, *(one.run for one in self._segments), self._act):
+        for _ in daemon.seconds(*threads):
             self._node.tick()
-            silent, known = (
-                max(one.silent for one in self._segments),
-                all(one.witnesses for one in self._segments),
-            )
-            self._reach = judge.Reach(
-                judge.LOST if self._disks.stalled >= TOLD else judge.OK,
-                self._link.state(self._node.now, silent, known),
-                self._server.release,
-                tuple(sorted(f"{one.name}={host}" for one in self._segments for host in one.witnesses)),
-            )
-            notice = self._notice()
-            serves = bool(self._node.server()) and not (notice and notice.severity == "down")
-            gauges = {
-                "serving": (serves, "Whether this node serves the database's clients."),
-                "service_ok": (not notice, "Whether nothing is wrong with LUNs, client network and server."),
+            if self._node.now - self._acted_at > _STUCK:
+                sys.exit(f"an action has not ended within {_STUCK} s")
+            self._publish()
+
+    def _publish(self) -> None:
+        here = self._node
+        has_volume, has_server = here.has_volume(), bool(here.server())
+        self._link.look(here.now, max(one.silent for one in self._segments), has_server)
+        storage = list(self._disks.findings())
+        lost_networks = [lost for one in self._segments if (lost := one.finding())]
+        unfit = storage if has_volume else [*storage, *lost_networks, *self._unready(lost_networks)]
+        faults = [*(storage or self._clients.findings()), *lost_networks, *self._of_service(has_volume)]
+        is_measured = self._peer.is_measured and self._fitness.is_measured
+        is_measured &= all(segment.is_measured for segment in self._segments)
+        health = self._link.health(is_fit=is_measured and not unfit)
+
+        with contextlib.suppress(HadbError):
+            if self._peer.read(health, self._vips.is_failing):
+                self._reporter.forget()
+        self._release.judge()
+
+        here.is_fit = is_measured and not unfit and self._disks.all_answer
+        here.in_cluster |= self._reporter.publish(
+            {
+                notices.SERVICE: notices.written(*faults),
+                notices.FITNESS: notices.written(*unfit) if unfit else notices.FIT,
+                reach.ATTRIBUTE: str(self._reach(bool(storage))),
+                fencing.ATTRIBUTE: fencing.PROVEN if self._fence_test.is_proven else "",
+                notices.HEALTH: health,
+                notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",
             }
-            reporter.tell({notices.SERVICE: notices.written(notice), REACH: str(self._reach)}, gauges)
-            self._node.in_cluster |= reporter.heard
-            if reporter.heard and self._node.server():
-                self._note(notice.code if notice and not serves else "over")
+        )
+        outage = next((one.code for one in faults if one.severity == DOWN), "")
+        if here.in_cluster and has_server:
+            self._note(outage or "over")
+        self._reporter.export(self._gauges(has_server and not outage, faults, unfit))
+
+    def _unready(self, lost_networks: list[Finding]) -> list[Finding]:
+        is_unsteady = self._link.is_bad and not lost_networks
+        return [*([_UNSTEADY] if is_unsteady else []), *self._fitness.findings]
+
+    def _of_service(self, has_volume: bool) -> list[Finding]:
+        if has_volume:
+            conflicts = [conflict for one in self._segments for conflict in one.conflicts()]
+            found = [*self._server.findings(), *conflicts, self._votes.finding]
+        else:
+            found = [self._vips.finding() if self._link.state == reach.OK else None]
+        return [one for one in (*found, self._certificate.finding()) if one]
+
+    def _reach(self, is_stalled: bool) -> reach.Reach:
+        is_blind = self._link.state == reach.OK and not all(one.witnesses for one in self._segments)
+        return reach.Reach(
+            reach.LOST if is_stalled else reach.OK,
+            reach.UNKNOWN if is_blind else self._link.state,
+            self._server.release or reach.NO_SERVER,
+            tuple(sorted(f"{one.name}={host}" for one in self._segments for host in one.witnesses)),
+        )
+
+    def _gauges(self, serves: bool, faults: list[Finding], unfit: list[Finding]) -> daemon.Gauges:
+        return {
+            "serving": (serves, "Whether this node serves the database's clients."),
+            "service_ok": (not faults, "Whether nothing is wrong with LUNs, client network and server."),
+            "fit": (not unfit, "Whether this node could run the database, as far as it knows."),
+            "database_here": (self._node.has_volume(), "Whether this node has the database's volume."),
+            "paths_failed": (self._fitness.failed_paths, "Paths to LUNs that multipath has given up."),
+            "certificate_end_timestamp_seconds": (
+                self._certificate.end,
+                "When the server's certificate expires.",
+            ),
+        }
 
     def _note(self, outage: str) -> None:
-        if outage != self._outage and daemon.set_attribute(OUTAGE, outage):
+        if outage != self._outage and attributes.publish(directly, OUTAGE, outage):
             self._outage = outage
 
-    def _notice(self) -> Notice | None:
-        """Return the fault that is nearest to the root."""
-        paths = "`multipath -ll` there, then the array, the switches and the cables"
-        if self._disks.stalled >= TOLD:
-            return Notice("storage-stalled", f"LUN {self._disks.lun} does not answer", paths)
-        # Its clock runs between two writes too, and a LUN that stalls is to be named first.
-        if self._clients.stalled >= TOLD + 3:
-            return Notice(
-                "storage-stalled", f"writes to {self._node.mount_point} hang", f"is it frozen? Else {paths}"
-            )
-        for one in self._segments:
-            if one.silent >= TOLD:
-                why = f"no answer from {', '.join(one.witnesses)}" if one.has_carrier else "no carrier"
-                found = f"the client network on interface {one.nic} is lost ({why})"
-                return Notice(
-                    "network-lost", found, f"`ip link show {one.nic}` there, then its cable, switch and VLAN"
-                )
-        if self._server.silent >= TOLD:
-            return Notice("server-silent", "the server does not answer", "see its error log")
-        if not self._node.has_volume():
-            return self._readiness.notice
-        conflicts = (
-            Notice("vip-conflict", one.conflict, "take it from that host")
-            for one in self._segments
-            if one.conflict
-        )
-        return self._server.notice or next(conflicts, self._votes.notice)
-
     def _act(self) -> None:
+        """Do what no rule in the CIB can: give up LUNs, and clear fail counts."""
         while True:
             time.sleep(1)
-            for step in (self._hear_peer, self._on_storage, self._on_network, self._crashes.look):
+            for action in (self._release.act, self._fail_counts.act):
                 try:
-                    step()
+                    action()
                 except (HadbError, OSError) as error:
                     print(error, flush=True)
                     time.sleep(_RETRY)
-
-    def _hear_peer(self) -> None:
-        here = self._node
-        if here.in_cluster and (here.now >= self._due or judge.LOST in self._reach):
-            here.peer, self._due = (
-                judge.reach(attributes.asked(directly, REACH, here.other)),
-                here.now + _PEER,
-            )
-
-    def _on_storage(self) -> None:
-        stalled = self._disks.stalled
-        gives_up = self._storage.gives_up(
-            stalled if self._reach.storage == judge.LOST else 0, self._node.peer
-        )
-        if stalled < TOLD:
-            self._peer_is_ready = False
-            self._disks.queue(True)
-        elif not self._node.has_volume():
-            # Nothing is to be ridden out here, and every LVM command would hang.
-            self._disks.queue(not self._storage.after)
-        elif not self._peer_is_ready:
-            self._peer_is_ready = self._storage.may_give_up(stalled + _AHEAD) and actions.peer_is_ready(
-                self._node
-            )
-        elif gives_up and (stalled >= self._storage.after + judge.OTHER_PATH or not self._disks.has_paths()):
-            print(f"only this node has lost its LUNs: leaving the database to {self._node.other}", flush=True)
-            self._disks.give_up()
-            time.sleep(_RETRY)
-
-    def _on_network(self) -> None:
-        has_carrier = all(one.has_carrier for one in self._segments)
-        if (
-            self._node.server()
-            and self._reach.storage == judge.OK
-            and self._link.gives_up(has_carrier, self._node.peer)
-            and actions.peer_is_ready(self._node)
-        ):
-            print(
-                f"only this node has lost the client network: moving the database to {self._node.other}",
-                flush=True,
-            )
-            actions.move(self._node)
+            self._acted_at = self._node.now
 
 
 if __name__ == "__main__":
-    threading.Thread(target=actions.finish_fencing, daemon=True).start()
-    Monitor(node.read()).run()
+    this_node = node.read()
+    threading.Thread(target=fencing.finish_reboot, args=(this_node,), daemon=True).start()
+    Monitor(this_node).run()

@@ -8,7 +8,8 @@ import time
 from hadb_core import files
 from hadb_core.corosync import corosync_conf, quorum
 from hadb_core.errors import HadbError
-from hadb_core.notices import NO_VOTE, OF_COROSYNC, Notice
+from hadb_core.findings import Finding, finding
+from hadb_core.notices import NO_VOTE, OF_COROSYNC
 from hadb_core.process import directly, run
 
 _LOOK = 5  # s
@@ -18,20 +19,21 @@ class Votes:
     """Has what is wrong with the device's vote."""
 
     def __init__(self) -> None:
-        self.notice: Notice | None = None
+        self.finding: Finding | None = None
 
     def run(self) -> None:
         """Work for ever."""
         before = None
         while True:
             with contextlib.suppress(HadbError, OSError):
-                found = _look()
+                found = missing_vote()
                 # Each change of the membership takes the vote away for a moment.
-                self.notice, before = found if before else None, found
+                self.finding, before = found if before else None, found
             time.sleep(_LOOK)
 
 
-def _look() -> Notice | None:
+def missing_vote() -> Finding | None:
+    """Ask Corosync, and return that the quorum device does not vote. Raises HadbError where it cannot tell."""
     host = corosync_conf.flatten(corosync_conf.parse(files.read(OF_COROSYNC) or "")).get(
         "quorum.device.net.host"
     )
@@ -42,7 +44,7 @@ def _look() -> Notice | None:
     )
     if not lacking:
         return None
-    return Notice(
+    return finding(
         NO_VOTE,
         f"the quorum device {host} does not vote for {' and '.join(lacking)}, "
         "so the loss of a node would stop the database",

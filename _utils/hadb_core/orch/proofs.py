@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from hadb_core import resources
-from hadb_core.findings import Finding, absent, is_error, unfenceable, unreadable
+from hadb_core.findings import Finding, absent, cleanup, is_error, unfenceable, unreadable
 from hadb_core.orch import preflight, takeover
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pacemaker.cib_fencing import RESERVATIONS
@@ -79,7 +79,7 @@ def _volume(document: Document, facts: Facts) -> Iterator[Finding]:
             f"{storage['vg']} to belong to {' or '.join(volumes)}",
             f"it belongs to {owner or 'nobody'}",
             "make sure that no host but the cluster's uses it, then take it back on the node that is to have it: "
-            f"`vgchange {_allowing(owner)}--systemid NODE {storage['vg']}`, and `crm resource cleanup`",
+            f"`vgchange {_allowing(owner)}--systemid NODE {storage['vg']}`, and {cleanup()}",
         )
     active = [node for node, volume in volumes.items() if volume["exists"] and volume["active"]]
     allowed = _owner(facts)
@@ -248,7 +248,7 @@ def _reservations(document: Document, facts: Facts) -> Iterator[Finding]:
             "reservations",
             f"{RESERVATIONS} started",
             "it is not" if device else "no such device",
-            f"`crm_mon -1` shows its failure; `crm resource cleanup {RESERVATIONS}` once it is repaired",
+            f"`crm_mon -1` shows its failure; {cleanup(RESERVATIONS)} once it is repaired",
         )
     own = reservation.keys(document)[owner]
     for wwid, lun in facts[owner]["reservations"].items():

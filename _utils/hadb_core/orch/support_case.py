@@ -31,7 +31,7 @@ COMMANDS: Mapping[str, tuple[str, ...]] = {
 }  # fmt: skip
 # Copied as they are, besides the server's own; what a node does not have is left out. Passwords and keys are in other files.
 FILES = (
-    "/etc/hadb/fitness.conf",
+    "/etc/hadb/monitor.json",
     "/etc/corosync/corosync.conf",
     "/etc/lvm/lvmlocal.conf",
     "/etc/multipath.conf",

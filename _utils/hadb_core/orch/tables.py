@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import textwrap
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 Row = Sequence[str]
+_NARROWEST_CAUSE = 30  # columns
 
 
 def status(found: Mapping[str, Any]) -> str:
@@ -32,12 +34,30 @@ def status(found: Mapping[str, Any]) -> str:
     )
 
 
-def history(rows: Sequence[Row], days: float, unread: Mapping[str, str]) -> str:
+def history(rows: Sequence[Row], days: float, unread: Mapping[str, str], width: int = 80) -> str:
     """Return the rows of :func:`hadb_core.past.incidents.row`, and the nodes whose journal is missing."""
-    table = _columns(("WHEN", "DATABASE", "DOWNTIME", "FENCED", "CAUSE"), rows)
+    table = "\n".join(_history_lines(rows, width)) if rows else ""
     return _parts(
         table or f"No outage or fencing in the last {days:g} days", _listed("Not read", _pairs(unread))
     )
+
+
+def _history_lines(rows: Sequence[Row], width: int) -> Iterator[str]:
+    """Yield the table with its causes wrapped: in a column where there is room for one, else below their rows."""
+    head, *lines = _columns(
+        ("WHEN", "DATABASE", "DOWNTIME", "FENCED"), (row[:-1] for row in rows)
+    ).splitlines()
+    margin = max(map(len, (head, *lines))) + 2
+    is_beside = width - margin >= _NARROWEST_CAUSE
+    yield f"{head:{margin}}CAUSE" if is_beside else head
+    indent = " " * (margin if is_beside else 4)
+    for line, row in zip(lines, rows, strict=True):
+        if not is_beside:
+            yield line
+        first = line.ljust(margin) if is_beside else indent
+        yield textwrap.fill(
+            row[-1], width, initial_indent=first, subsequent_indent=indent, break_on_hyphens=False
+        )
 
 
 def backups(found: Mapping[str, Any], rows: Mapping[str, Row]) -> str:

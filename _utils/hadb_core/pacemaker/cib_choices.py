@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
+from hadb_core.findings import Finding
 from hadb_core.pacemaker.cib_facts import Facts, same
-from hadb_core.pacemaker.cib_objections import Objection
+from hadb_core.pacemaker.cib_objections import objection
 from hadb_core.pacemaker.cib_primitive import text
 from hadb_core.pacemaker.cib_values import milliseconds, old_property_name, property_doubt
 
@@ -32,11 +33,11 @@ class Choice(NamedTuple):
     fact: str
     value: str
 
-    def objection(self, live: Mapping[str, Facts]) -> Objection:
+    def objection(self, live: Mapping[str, Facts]) -> Finding:
         """Return why it is refused in a cluster of which ``live`` is the snapshot."""
         value = live.get(self.label, {}).get(self.fact)
         in_force = value is not None and same(self.fact, value, self.value)
-        return Objection(f"{self.path}: {self.why}", self.remedy, in_force)
+        return objection(f"{self.path}: {self.why}", self.remedy, in_force)
 
 
 def choices(document: Mapping[str, Any]) -> tuple[Choice, ...]:

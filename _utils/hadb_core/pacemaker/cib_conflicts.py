@@ -7,8 +7,9 @@ import re
 import xml.etree.ElementTree as ET
 from collections.abc import Callable, Collection, Iterable, Iterator
 
+from hadb_core.findings import Finding
 from hadb_core.pacemaker.cib_merge import owned
-from hadb_core.pacemaker.cib_objections import Objection, parameters
+from hadb_core.pacemaker.cib_objections import objection, parameters
 
 # How agents call what only one resource can have -> what it is, and where the pillar has it.
 _NAMES = {
@@ -33,7 +34,7 @@ Claims = dict[tuple[str, str], str]
 """What only one resource can have -> the id of the resource that has it."""
 
 
-def conflicts(root: ET.Element, resources: Iterable[ET.Element]) -> list[Objection]:
+def conflicts(root: ET.Element, resources: Iterable[ET.Element]) -> list[Finding]:
     """Return an objection for each thing that a resource of somebody else has.
 
     root
@@ -68,10 +69,10 @@ def _of_others(root: ET.Element, ours: Collection[str]) -> Claims:
     return _claims({name: item for name, item in live.items() if name not in hadbs}, _templates(root))
 
 
-def _objection(claim: tuple[str, str], theirs: str, container: str, ours: str, in_force: bool) -> Objection:
+def _objection(claim: tuple[str, str], theirs: str, container: str, ours: str, in_force: bool) -> Finding:
     what, value = claim
     path = _PATHS.get(what) or f"hadb:vips:{ours.removeprefix('vip-')}:address"
-    return Objection(
+    return objection(
         f"the {what} {value} ({path}) belongs to the cluster resource {theirs}, which is not hadb's: both nodes could use it in a split brain",
         f"if {container} is this database, `salt-run hadb.adopt NODE NODE` adopts it while it runs; otherwise choose another {what}",
         in_force,

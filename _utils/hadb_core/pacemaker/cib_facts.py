@@ -32,9 +32,10 @@ def facts(element: ET.Element) -> Facts:
     if element.tag == "group":
         members = " ".join(item.get("id", "") for item in element.findall("primitive"))
         return {"members": members, **dict(_attribute_sets(element))}
-    return {name: value for name, value in element.attrib.items() if name != "id"} | dict(
-        _foreign(element, ())
-    )
+    own = {name: value for name, value in element.attrib.items() if name != "id"}
+    if len(element) == 1 and (rule := _plain_rule(element[0])):
+        return {**own, "rule": rule}
+    return own | dict(_foreign(element, ()))
 
 
 def label(element: ET.Element) -> str:
@@ -85,6 +86,19 @@ def secrets(root: ET.Element) -> set[str]:
 
 def _secret(name: str) -> bool:
     return any(word in name.lower() for word in _SECRETS)
+
+
+def _plain_rule(rule: ET.Element) -> str:
+    """Return a rule that only compares node attributes, as crmsh writes it; ``""`` for anything else."""
+    is_plain = (
+        rule.tag == "rule"
+        and set(rule.attrib) - {"boolean-op"} == {"id", "score"}
+        and all(set(item.attrib) == {"id", "attribute", "operation", "value"} for item in rule)
+    )
+    if not is_plain:
+        return ""
+    tests = (f"{item.get('attribute')} {item.get('operation')} {item.get('value')}" for item in rule)
+    return f"{rule.get('score')}: " + f" {rule.get('boolean-op', 'and')} ".join(tests)
 
 
 def _primitive(element: ET.Element) -> Iterator[tuple[str, str]]:

@@ -11,6 +11,7 @@ from hadb_core.pacemaker.cib_values import boolean, old_property_name, score
 from hadb_core.pacemaker.cib_wanted import Wanted
 
 _EVERY = "Every resource"
+PREFERENCE = "preference"
 _CLI = ("cli-ban-", "cli-prefer-", "cli-standby-")
 
 
@@ -99,7 +100,10 @@ def _constraints(root: ET.Element) -> Iterator[Hold]:
         where = item.get("node") or next((test.get("value", "") for test in tests), "?")
         if name.startswith("cli-prefer-"):
             yield Hold(
-                f"{resource} prefers {where} ({name})", f"crm resource clear {resource}", resource=resource
+                f"{resource} prefers {where} ({name})",
+                f"crm resource clear {resource}",
+                resource=resource,
+                code=PREFERENCE,
             )
         else:
             yield Hold(

@@ -8,40 +8,26 @@ from __future__ import annotations
 
 import xml.etree.ElementTree as ET
 from collections.abc import Iterable
-from typing import NamedTuple
 
 from hadb_core.errors import Refused
+from hadb_core.findings import WARNING, Finding, finding
 
 
-class Objection(NamedTuple):
-    """One reason why a cluster could not take a configuration.
-
-    found
-        What is wrong, as a sentence without its full stop.
-    remedy
-        What to do about it.
-    in_force
-        Whether the cluster has it already.
-    """
-
-    found: str
-    remedy: str
-    in_force: bool
-
-    def __str__(self) -> str:
-        return f"{self.found}. What to do: {self.remedy}"
+def objection(found: str, remedy: str, in_force: bool) -> Finding:
+    """Return one reason why a cluster could not take a configuration; ``in_force``: it has that already."""
+    return finding("in-force" if in_force else "configuration", found, remedy)
 
 
-def warnings(found: Iterable[Objection]) -> list[str]:
+def warnings(found: Iterable[Finding]) -> list[str]:
     """Return a warning for each objection to what is in force.
 
     Raises :class:`~hadb_core.errors.Refused` when anything is new, naming all of that.
     """
     found = list(found)
-    new = [str(objection) for objection in found if not objection.in_force]
+    new = [str(one) for one in found if one.severity != WARNING]
     if new:
         raise Refused("\n".join(new))
-    return [f"Warning: {objection}" for objection in found]
+    return [f"Warning: {one}" for one in found]
 
 
 def parameters(element: ET.Element) -> dict[str, str]:

@@ -9,11 +9,12 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator
 
+from hadb_core.findings import Finding
 from hadb_core.pacemaker.cib_conflicts import conflicts
 from hadb_core.pacemaker.cib_facts import Facts, differences, facts, label, shown, shown_all
 from hadb_core.pacemaker.cib_holds import foreign, holds
 from hadb_core.pacemaker.cib_merge import merge, owned, properties, property_value
-from hadb_core.pacemaker.cib_objections import Objection, warnings
+from hadb_core.pacemaker.cib_objections import warnings
 from hadb_core.pacemaker.cib_values import PROPERTIES_SINCE, old_property_name, release
 from hadb_core.pacemaker.cib_wanted import TAG, Wanted
 from hadb_core.plan import Plan, Step
@@ -53,7 +54,7 @@ def _too_new(root: ET.Element, wanted: Wanted) -> Iterator[str]:
             yield f"Warning: hadb:pacemaker:properties:{name}: Pacemaker {version} does not know this property and ignores it"
 
 
-def objections(root: ET.Element, wanted: Wanted) -> list[Objection]:
+def objections(root: ET.Element, wanted: Wanted) -> list[Finding]:
     """Return why this cluster could not take ``wanted``."""
     live = snapshot(root)
     return [*(choice.objection(live) for choice in wanted.choices), *conflicts(root, wanted.resources)]

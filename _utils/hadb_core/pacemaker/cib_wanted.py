@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from hadb_core.errors import Invalid
-from hadb_core.pacemaker import cib_devices, cib_fencing, cib_group
+from hadb_core.pacemaker import cib_devices, cib_fencing, cib_group, cib_health
 from hadb_core.pacemaker.cib_choices import Choice, choices
 from hadb_core.pacemaker.cib_primitive import text
 from hadb_core.pacemaker.cib_values import boolean, old_property_name, property_fault
@@ -92,6 +92,7 @@ def wanted(document: Document) -> Wanted:
         constraints=(
             *(_banned(name, node) for node in nodes for name in cib_devices.names(document, node)),
             *cib_group.address_constraints(document),
+            cib_health.constraint(),
         ),
         properties={**extras, **_properties(document)},
         defaults={

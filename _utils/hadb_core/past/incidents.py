@@ -62,7 +62,7 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
             [events[line] for line in group if line in events],
             away,
         )
-        for group in _with_what_followed(groups, known)
+        for group in _with_what_followed(groups, known, away)
     ]
 
 
@@ -74,9 +74,10 @@ def line(one: Incident) -> str:
 
 def row(one: Incident) -> tuple[str, ...]:
     """Return the same in cells: when, where the database went, downtime, who was fenced, cause."""
-    ways = [outages.way(away._replace(seconds=None)) for away in one.outages]
+    ways = [outages.way(away._replace(seconds=None, troubles=())) for away in one.outages]
+    cause = "; ".join((one.cause, *(trouble for away in one.outages for trouble in away.troubles)))
     lengths = [outages.length(away) or "unknown" for away in one.outages]
-    return (_clock(one.at), *(", ".join(cell) or "-" for cell in (ways, lengths, one.fenced)), one.cause)
+    return (_clock(one.at), *(", ".join(cell) or "-" for cell in (ways, lengths, one.fenced)), cause)
 
 
 def journal(one: Incident) -> list[str]:
@@ -93,10 +94,7 @@ def journal(one: Incident) -> list[str]:
 def _incident(
     said: list[Said], found: Sequence[Sign], events: Sequence[Event], away: Sequence[Outage]
 ) -> Incident:
-    start, end = said[0].at, said[-1].at
-    # The monitor tells of an outage some seconds after it began.
-    dated_back = {event.at - notices.TOLD for event in events if event.what == outages.UNSERVED}
-    ended = [one for one in away if one.at in dated_back or start <= one.at <= end]
+    ended = _outages_of(said, away)
     # Of one rank the first: the others follow from it.
     first = min(
         _causes(found, {one.source for one in ended}),
@@ -105,7 +103,7 @@ def _incident(
     )
     fenced = sorted({event.node for event in events if event.what == outages.FENCED})
     cause = first.cause if first else _without_a_cause(events, ended)
-    return Incident(start, cause, ended, fenced, said)
+    return Incident(said[0].at, cause, ended, fenced, said)
 
 
 def _without_a_cause(events: Sequence[Event], away: Sequence[Outage]) -> str:
@@ -195,22 +193,31 @@ def _groups(said: Sequence[Said], away: Sequence[Outage]) -> list[list[Said]]:
 
 
 def _is_news(one: Said, group: Sequence[Said], away: Sequence[Outage]) -> bool:
-    """Return whether a line begins an incident, however soon: a command, or what comes after a command's outage."""
+    """Return whether a line begins an incident, however soon: a command, or the way to the next outage."""
     if re.search(signs.COMMAND, one.text):
         return True
-    if not re.search(signs.COMMAND, group[0].text):
+    own = next(iter(_outages_of(group, away)), None)
+    if not own or one.at <= own.at + (own.seconds or 0):
         return False
-    own = next((past for past in away if past.at >= group[0].at), None)
-    if not own or one.at <= own.at + (own.seconds or 0) + 1:
-        return False
-    # A node that was fenced in a drill comes back afterwards, which is no news.
+    # A node that was fenced comes back afterwards, which is no news.
     return any(own.at < past.at <= one.at + notices.TOLD for past in away)
 
 
-def _with_what_followed(groups: Iterable[list[Said]], known: Mapping[Said, Sign]) -> list[list[Said]]:
+def _outages_of(group: Sequence[Said], away: Sequence[Outage]) -> list[Outage]:
+    """Return the outages that began during these lines. The monitor reports one some seconds after it began."""
+    reported = {line.at - notices.TOLD for line in group if re.search(signs.OUTAGE, line.text)}
+    return [one for one in away if one.at in reported or group[0].at <= one.at <= group[-1].at]
+
+
+def _with_what_followed(
+    groups: Iterable[list[Said]], known: Mapping[Said, Sign], away: Sequence[Outage]
+) -> list[list[Said]]:
     found: list[list[Said]] = []
     for group in groups:
-        if found and group[0].at - found[-1][-1].at < _RECOVERY and not any(line in known for line in group):
+        follows = (
+            found and group[0].at - found[-1][-1].at < _RECOVERY and not any(line in known for line in group)
+        )
+        if follows and not (_outages_of(group, away) and _outages_of(found[-1], away)):
             found[-1] += group
         else:
             found.append(group)

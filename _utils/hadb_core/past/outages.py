@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from hadb_core import notices
+from hadb_core.findings import OUTAGES
 from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
 
 LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED, STALLED = (
@@ -18,7 +19,7 @@ LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED, STALLE
 )  # fmt: skip
 UNSERVED, SERVED = "unserved", "served"
 """What hadb-monitor says of the active node's clients."""
-_DOWN = "|".join(notices.DOWN)
+_DOWN = "|".join(OUTAGES)
 _NODE = r"(?P<node>\w[\w.-]*)"
 _SAID = {
     LOST: rf"Node {_NODE} state is now lost",

@@ -54,7 +54,8 @@ STALL = f"{_NO_PATH}|{_NO_WRITE}|{_NO_ANSWER}"
 """What a node says only after it has waited in vain, and its clients with it."""
 COMMAND = r"^by (\w+\.\w+): (.+)"
 """What hadb notes of an operator's command."""
-_OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
+OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
+"""What the monitor notes when its node's clients lose the service, and have it back."""
 _RULES = (
     (HADB, COMMAND, "{1}: {2}"),
     ("pacemaker-fenced", r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)", "somebody had {1} fenced"),
@@ -65,7 +66,7 @@ _RULES = (
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stood still: frozen, panicked, or starting again by itself"),
-    ("pacemaker-attrd", f"{_OUTAGE}storage-stalled", "{1} had lost every path to a LUN, or its storage stood still"),
+    ("pacemaker-attrd", f"{OUTAGE}storage-stalled", "{1} had lost every path to a LUN, or its storage stood still"),
     ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
     # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.
     ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> (?:\S+ )?LUN \S+ (?:cannot be read|is not there)",
@@ -84,9 +85,9 @@ _RULES = (
     (r"server\(\S+\)", r"the server \(process \d+\) hangs: killing it", "the server on {node} hung: it did not stop"),
     (r"server\(\S+\)", r"the server \(process \d+\) ended with status 137", "the server on {node} was killed (signal 9)"),
     (r"server\(\S+\)", r"the server \(process \d+\) ended with status (\d+)", "the server on {node} ended by itself, with status {1}"),
-    ("pacemaker-attrd", f"{_OUTAGE}network-lost", "{1} had lost the client network"),
-    ("pacemaker-attrd", f"{_OUTAGE}commits-stalled", "commits stood still on {1}, as under a global read lock"),
-    ("pacemaker-attrd", f"{_OUTAGE}server-silent", "the server on {1} did not answer"),
+    ("pacemaker-attrd", f"{OUTAGE}network-lost", "{1} had lost the client network"),
+    ("pacemaker-attrd", f"{OUTAGE}commits-stalled", "commits stood still on {1}, as under a global read lock"),
+    ("pacemaker-attrd", f"{OUTAGE}server-silent", "the server on {1} did not answer"),
     ("kernel", BOOT, "{node} had crashed or lost its power: it started without having been shut down"),
     ("pacemaker-controld", r"Result of \w+ operation for (\S+) on (\S+): (?!OK|ok)[^(]*\((?!Simulated)(.+)\)",
      "{1} failed on {2}: {3}"),

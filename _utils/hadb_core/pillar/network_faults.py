@@ -19,6 +19,7 @@ def faults(document: Document) -> Iterator[str]:
     yield from _twice(document)
     yield from _links(document)
     yield from _vips(document)
+    yield from _witnesses(document)
     yield from _bind(document)
 
 
@@ -105,6 +106,20 @@ def _vips(document: Document) -> Iterator[str]:
                 "is '0.0.0.0', which serves no IPv6 address",
                 "bind_address: '*'",
             )
+
+
+def _witnesses(document: Document) -> Iterator[str]:
+    """A witness is asked on the link, and must not fail together with a node."""
+    ours = {_ip(one["address"]) for one in (*document["nodes"].values(), *document["vips"].values())}
+    ours |= {_ip(node["bmc"]["address"]) for node in document["nodes"].values() if "bmc" in node}
+    for name, vip in document["vips"].items():
+        around = network(vip["address"], vip["prefix_length"])
+        for index, witness in enumerate(vip.get("witnesses", ())):
+            path, host = f"hadb:vips:{name}:witnesses:{index}", ipaddress.ip_address(witness)
+            if str(host) in ours:
+                yield f"{path}: is {witness}, which belongs to this cluster; write a router or another host"
+            elif host.version != around.version or (host not in around and not host.is_link_local):
+                yield f"{path}: is {witness}, but only hosts in {around} can be asked; write the router that leads there"
 
 
 def _bind(document: Document) -> Iterator[str]:

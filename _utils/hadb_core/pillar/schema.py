@@ -111,6 +111,14 @@ COROSYNC = record(
                     "witness",
                 ),
                 "port": number("Its TCP port, where the site's own has another than 5403.", 1, 65535),
+                "timeout": time(
+                    "How often a node must reach it, ms; default 3000. Every failover waits 1.2 times as long, and "
+                    "a node that is alone loses the vote when an answer is later than 0.8 times this.",
+                    "ms",
+                    2000,
+                    60000,
+                )
+                | {"example": 10000},
                 "tls": flag("false: the site's own daemon runs without TLS."),
             },
             ("address",),
@@ -181,7 +189,7 @@ STORAGE = record(
         | {"example": 120},
         "failover_after": time(
             "A node that alone has lost all paths gives the database up after this time, s, 11 at the earliest; where I/O hangs on living paths "
-            "10 s later. 0: only after `max_pause`, "
+            "not before twice the disks' command timeout. 0: only after `max_pause`, "
             "which is the default where the pillar sets `no_path_retry` or the timeout of the filesystem's monitor.",
             "s",
             0,
@@ -272,6 +280,13 @@ VIP = record(
         "prefix_length": number("Prefix length of its network, bits.", 1, 128)
         | {"reads": "prefix", "example": 24},
         "interface": _INTERFACE | {"example": "eth0"},
+        "witnesses": listing(
+            "Hosts on that link, of which one must answer ARP or neighbour discovery for a node to have the client "
+            "network. Left out: the interface's gateway; without one, any neighbour.",
+            address("A router, or a host that is always on.", "10.20.0.1"),
+            minItems=1,
+            maxItems=4,
+        ),
     },
     ("address", "prefix_length", "interface"),
 )

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from hadb_core.errors import Unreadable
+from hadb_core.findings import Finding, finding
 from hadb_core.storage.storage_plan import staying
 
 # Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
@@ -15,8 +16,8 @@ _HIGH, _FULL = 85, 97
 _DEAD = frozenset({"faulty", "down", "shaky", "i/o timeout", "removed"})
 
 
-def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
-    """Yield ``{found, remedy, warning}`` for each reason; nothing while the storage is well.
+def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield each reason; nothing while the storage is well.
 
     facts
         ``halvm.readiness``.
@@ -31,76 +32,83 @@ def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[dic
     point = document["storage"]["filesystem"]["mount_point"]
     yield from linked(point, facts["mount_point"]["link"])
     if facts["mount_point"]["foreign"]:
-        yield _reason(
+        yield finding(
+            "mount-point",
             f"{facts['mount_point']['foreign']} is mounted at {point}",
             f"`umount {point}`: the database's volume needs that place",
         )
     elif facts["mount_point"]["entries"]:
         names = ", ".join(facts["mount_point"]["entries"][:3])
-        yield _reason(
+        yield finding(
+            "hidden-files",
             f"files lie in {point} on the local disk: {names}",
             "move them away: the volume hides them once it is mounted",
-            warning=True,
         )
     if facts.get("type") not in (None, "", wanted_type := document["storage"]["filesystem"]["type"]):
-        yield _reason(
+        yield finding(
+            "filesystem-type",
             f"the volume holds {facts['type']}, hadb:storage:filesystem:type is {wanted_type}: no node could mount it again",
             f"write `type: {facts['type']}`, then `salt-run hadb.deploy`",
         )
     for place in facts["space"]:
         yield from crowded(place, point)
     if facts["errors"]:
-        yield _reason(
+        yield finding(
+            "filesystem-errors",
             f"the filesystem at {point} has recorded {facts['errors']} errors",
             "look into `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
-            warning=True,
         )
 
 
-def _paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool) -> Iterator[dict[str, Any]]:
+def _paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool) -> Iterator[Finding]:
     if not lun:
-        yield _reason(
-            f"LUN {wwid} is not seen", "check the cables, the zoning or the iSCSI login of this node"
+        yield finding(
+            "lun-unseen",
+            f"LUN {wwid} is not seen",
+            "check the cables, the zoning or the iSCSI login of this node",
         )
         return
     dead = sorted(name for name, state in lun["paths"].items() if state != "running")
     alive = len(lun["paths"]) - len(dead)
     if dead:
-        yield _reason(
+        yield finding(
+            "path-lost" if alive else "lun-unseen",
             f"LUN {wwid} has {alive} of {len(lun['paths'])} paths: {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} dead",
             "`multipath -ll` shows them; check the cable, the switch and the port of the array",
-            warning=alive > 0,
         )
     elif multipath and alive == 1:
-        yield _reason(
+        yield finding(
+            "single-path",
             f"LUN {wwid} has one path only",
             "check the second cable or fabric; `multipath -ll` shows what is there",
-            warning=True,
         )
     if multipath and not lun["multipath"]:
-        yield _reason(
+        yield finding(
+            "no-multipath",
             f"LUN {wwid} has no multipath map",
             "`salt NODE state.apply hadb.storage.multipath` makes it",
-            warning=True,
         )
 
 
-def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[Finding]:
     name = document["storage"]["vg"]
     if not volume["exists"]:
-        yield _reason(
+        yield finding(
+            "volume-unseen",
             f"volume group {name} is not seen, although its LUNs are",
             volume["hidden"]
             or f"`vgs --foreign {name}` says why; `salt NODE state.apply hadb.storage` reads the partitions again",
         )
     elif volume["missing"]:
-        yield _reason(
+        yield finding(
+            "volume-unseen",
             f"volume group {name} lacks {volume['missing']} physical volumes",
             "compare hadb:storage:luns with `pvs --foreign`",
         )
     elif volume["system_id"] not in document["nodes"]:
         owner = volume["system_id"] or "nobody"
-        yield _reason(
+        yield finding(
+            "volume-foreign",
             f"volume group {name} belongs to {owner}, which is no node of this cluster",
             "`salt-run hadb.verify` says how to take it back",
         )
@@ -112,13 +120,17 @@ def mounted_type(mounts: str, point: str) -> str:
     return next((row[2] for row in rows if row[1] == point), "")
 
 
-def linked(point: str, target: str) -> Iterator[dict[str, Any]]:
+def linked(point: str, target: str) -> Iterator[Finding]:
     """Yield what is wrong with an answer of :func:`hadb_core.effects.places.link`."""
     if target:
-        yield _reason(f"{point} leads to {target} by a symbolic link", f"make {point} a directory of its own")
+        yield finding(
+            "mount-point",
+            f"{point} leads to {target} by a symbolic link",
+            f"make {point} a directory of its own",
+        )
 
 
-def crowded(place: Mapping[str, Any], point: str) -> Iterator[dict[str, Any]]:
+def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
     """Yield what is wrong with one answer of :func:`hadb_core.effects.places.space`."""
     for what in ("space", "inodes"):
         used = place[what]
@@ -129,8 +141,10 @@ def crowded(place: Mapping[str, Any], point: str) -> Iterator[dict[str, Any]]:
                 else f"`du -xh {place['path']} | sort -h | tail` shows what takes it"
             )
             told = "is full" if used >= _FULL else "is filling up"
-            yield _reason(
-                f"{place['path']} {told}: {used} % of its {what} is in use", remedy, warning=used < _FULL
+            yield finding(
+                "disk-full" if used >= _FULL else "disk-filling",
+                f"{place['path']} {told}: {used} % of its {what} is in use",
+                remedy,
             )
 
 
@@ -153,10 +167,6 @@ def parse_group(text: str, name: str) -> dict[str, Any]:
         "missing": missing,
         "system_id": groups[0]["vg_systemid"] if groups else "",
     }
-
-
-def _reason(found: str, remedy: str, warning: bool = False) -> dict[str, Any]:
-    return {"found": found, "remedy": remedy, "warning": warning}
 
 
 def used(total: int, free: int) -> int:

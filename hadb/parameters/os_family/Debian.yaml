@@ -8,7 +8,7 @@ packages:
   fencing_redfish: [fence-agents-redfish]
   fencing_curl: [curl]
   database_mariadb: [mariadb-server, mariadb-client, openssl]
-  database_mysql: [mysql-server, mysql-client]
+  database_mysql: [mysql-server, mysql-client, openssl]
   bond: [ifenslave]
   backup: [mariadb-backup]
   xfs: [xfsprogs]

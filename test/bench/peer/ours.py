@@ -12,7 +12,7 @@ from scenario.stage import forget, wait_whole
 from bench.acts import home_of
 from bench.peer.clients import Login
 
-_UNITS = "hadb-monitor hadb-fitness pacemaker corosync"
+_UNITS = "hadb-monitor pacemaker corosync"
 _MAINTENANCE = "crm_attribute --name maintenance-mode"
 _SECONDS = 300.0
 
@@ -49,9 +49,9 @@ class Ours:
     def unwatched(self) -> Iterator[None]:
         """Let the server run without Pacemaker's monitors and hadb's."""
         self._lab.ask(self._lab.nodes[0], f"{_MAINTENANCE} --update true && crm_resource --wait")
-        self._of_both("systemctl stop hadb-monitor hadb-fitness")
+        self._of_both("systemctl stop hadb-monitor")
         yield
-        self._of_both("systemctl start hadb-monitor hadb-fitness")
+        self._of_both("systemctl start hadb-monitor")
         self._lab.ask(self._lab.nodes[0], f"{_MAINTENANCE} --delete && crm_resource --wait")
 
     @contextmanager

@@ -13,6 +13,7 @@ from scenario.faults import (
     faults_fencing,
     faults_forged,
     faults_formula,
+    faults_monitor,
     faults_network,
     faults_node,
     faults_patience,
@@ -30,7 +31,7 @@ _OTHERS: tuple[Scenario, ...] = (
     *faults_network.SCENARIOS, *faults_takeover.SCENARIOS, *faults_fencing.SCENARIOS, *faults_forged.SCENARIOS,
     *faults_formula.SCENARIOS, *faults_settings.SCENARIOS,
     *faults_address.SCENARIOS, *faults_bmc.SCENARIOS, *faults_unfit.SCENARIOS, *faults_upgrade.SCENARIOS,
-    *faults_patience.SCENARIOS, *faults_serving.SCENARIOS,
+    *faults_patience.SCENARIOS, *faults_serving.SCENARIOS, *faults_monitor.SCENARIOS,
 )  # fmt: skip
 # The scenarios of `make test-all` come first.
 ALL: tuple[Scenario, ...] = tuple(sorted((*faults.SCENARIOS, *_OTHERS), key=lambda one: one.tier == "faults"))

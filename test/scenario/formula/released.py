@@ -21,8 +21,11 @@ COMMITS = (*BEFORE_1_0, "0859e13")  # the last one is 1.0.0
 _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_*")
 
+HEALTH_RULE = "/loc-db-health"
+"""All that an upgrade from 1.0.0 adds to the cluster's configuration: this constraint, and its id in hadb's tag."""
 # What an upgrade from before 1.0.0 changes in the cluster's configuration, as a pattern of its line in :func:`differences`, and the changelog's words.
 CHANGES = {
+    HEALTH_RULE: "`loc-db-health`",
     r"/ord-vip-[^/]+: .* kind=Mandatory .* -> .* kind=Optional ": "the order of an address and the server is optional",
     r"-transition-delay: absent -> ": "a lost node is dealt with after a tenth of a second",
     r"/vip-[^/]+-meta_attributes(/.*migration-threshold)?: absent -> ": "an address has the migration-threshold INFINITY",

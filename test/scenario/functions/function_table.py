@@ -52,6 +52,7 @@ BY_THE_FORMULA: dict[str, tuple[str, str]] = {
     "dbnode.identity_present": ("hadb.database.user", "hadb database account is present"),
     "dbnode.units_masked": ("hadb.database.service", "hadb database is started by Pacemaker only"),
     "hadb.changes_kept": ("hadb.verify.node", "hadb changes outlive a power cut"),
+    "hadb.code_installed": ("hadb.package.code", "hadb code is installed"),
     "hadb.modules_synced": ("hadb.orch", "hadb modules are on both nodes"),
     "hadb.node_reported": ("hadb.verify.node", "hadb node is described"),
     "hadb.packages_whole": ("hadb.package", "hadb packages are whole"),

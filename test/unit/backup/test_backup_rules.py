@@ -6,10 +6,11 @@ import time
 
 import pytest
 
-from hadb_core import daemon, notices
+from hadb_core import notices
 from hadb_core.backup import health, records, retention, share, timelines
 from hadb_core.backup.binlog import Position
 from hadb_core.backup.timelines import Backup
+from hadb_core.effects import daemon
 from hadb_core.errors import Refused
 
 FSTAB = """
@@ -81,9 +82,10 @@ def test_status_and_metrics_tell_the_same(seen, code):
     known = health.Health(**{"through": 1e6, "made": 1e6 - 35 * 3600} | seen)
     fault = health.verdict(known, "/backup", 1e6)
     assert f"\nhadb_backup_ok {int(not code)}\n" in daemon.exposition(health.gauges(known, 1e6))
-    assert (fault and fault[0]) == code
+    assert (fault and fault.code) == code
     if fault:
-        assert notices.read(notices.value(f'value="{notices.written(fault)}"'))[0][::2] == fault[::2]
+        (read,) = notices.read(notices.value(f'value="{notices.written(fault)}"'))
+        assert (read.code, read.remedy) == (fault.code, fault.remedy)
 
 
 def test_a_record_with_any_byte_changed_is_not_believed(tmp_path):

@@ -36,7 +36,7 @@ READS = {
     "corosync.minion_public_key": "key",
     "hadb.version": GOOD,
     "pacemaker.adoption": {"goes": ["group g"], "under_way": False, "remarks": []},
-    "hadb.adoption": {"refused": [], "changed": [], "kept": ["mount /dbmnt: xfs"]},
+    "hadb.adoption": {"refused": [], "changed": [], "kept": ["mount /dbmnt: xfs"], "mounted": ["/dbmnt"]},
 }
 ONLY_READS = ("hadb.", "dbinstance.pending", "dbbackup.catalog")
 

@@ -17,7 +17,7 @@ FATES = {"refused": [], "changed": ["server sync_binlog: 0 -> 1"], "kept": ["mou
 
 @pytest.fixture
 def nodes(monkeypatch: pytest.MonkeyPatch) -> FakeMaster:
-    told = {"db1": FATES, "db2": {**FATES, "kept": []}}
+    told = {"db1": {**FATES, "mounted": ["/dbmnt"]}, "db2": {**FATES, "kept": []}}
     return healthy(monkeypatch, pacemaker_adoption={"db1": dict(GOES)}, hadb_adoption=told, **synced())
 
 

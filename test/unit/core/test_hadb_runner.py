@@ -379,7 +379,7 @@ def test_why_the_active_node_cannot_be_fenced_is_said_as_its_bmc_says_it(master)
     assert (status["retcode"], status["cluster"]) == (
         1,
         "WARNING: database on db1, db2 cannot fence it: the BMC knows another password; correct hadb:nodes:db1:bmc:password, "
-        "then `crm resource cleanup fence-db1`",
+        "then `salt-call --local pacemaker.cleanup fence-db1`",
     )
 
 

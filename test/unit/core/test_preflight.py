@@ -365,7 +365,7 @@ def test_of_contents_only_those_of_our_luns():
     for node in NODES:
         facts[node]["luns"] = [lun(wwid="of-somebody-else", signatures=FOREIGN), lun(signatures=FOREIGN)]
     found = check(document(), facts)
-    assert [(one.node, one.step, one.expected) for one in found] == [
+    assert [(one.node, one.code, one.expected) for one in found] == [
         (node, "storage", f"{WWID} blank, or ours") for node in NODES
     ]
     assert "xfs" in found[0].found and "hadb never erases anything" in found[0].remedy
@@ -427,14 +427,14 @@ def test_one_node_without_a_topic_keeps_nothing_of_the_other_from_being_told():
     del facts["db1"]["system"], facts["db1"]["luns"]
     facts["db2"]["system"]["hostname"] = "x"
     facts["db2"]["luns"] = [lun(signatures=FOREIGN)]
-    assert [(one.node, one.step) for one in check(document(), facts)] == [("db2", "name"), ("db2", "storage")]
+    assert [(one.node, one.code) for one in check(document(), facts)] == [("db2", "name"), ("db2", "storage")]
 
 
 def test_everything_that_is_wrong_is_told_at_once():
     facts = blank_told()
     facts["db1"]["bmc"] = {"power": "off"}
     facts["db2"]["system"] |= {"hostname": "x", "time": 0.0}
-    assert [(one.node, one.step) for one in check(document(), facts)] == [
+    assert [(one.node, one.code) for one in check(document(), facts)] == [
         ("db2", "name"),
         ("cluster", "clocks"),
         ("db1", "fencing"),

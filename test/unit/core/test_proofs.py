@@ -253,11 +253,11 @@ def told(proof: str, facts: dict[str, Any]) -> list[str]:
     ("both:volume", volume(system_id="thief"), snapshot([
         "cluster, volume: expected db-vg to belong to db1 or db2; found it belongs to thief. What to do: make sure that no host "
         "but the cluster's uses it, then take it back on the node that is to have it: `vgchange --config "
-        "'local/extra_system_ids=[\"thief\"]' --systemid NODE db-vg`, and `crm resource cleanup`"])),
+        "'local/extra_system_ids=[\"thief\"]' --systemid NODE db-vg`, and `salt-call --local pacemaker.cleanup`"])),
     ("both:volume", volume(system_id=""), snapshot([
         "cluster, volume: expected db-vg to belong to db1 or db2; found it belongs to nobody. What to do: make sure that no host "
         "but the cluster's uses it, then take it back on the node that is to have it: `vgchange --systemid NODE db-vg`, and "
-        "`crm resource cleanup`"])),
+        "`salt-call --local pacemaker.cleanup`"])),
     # Stopped by Pacemaker, and still active: no node is the one that may have it.
     ("both:cluster", cluster(owner=None), snapshot([
         "db1, volume: expected db-vg/db-vol not active here; found it is active. What to do: unmount it and run "

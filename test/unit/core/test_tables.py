@@ -57,6 +57,22 @@ def test_history_has_the_downtime_in_a_column():
     )
 
 
+def test_history_keeps_to_the_terminals_width():
+    cause = "db1 lived, but was lost to the cluster: its heartbeat links or its Corosync had failed"
+    rows = [("2026-12-20 14:05:00", "db1 -> db2", "at least 17.5 s", "db1", cause)]
+    assert tables.history(rows, 30, {}, 80) == snapshot("""\
+WHEN                 DATABASE    DOWNTIME         FENCED
+2026-12-20 14:05:00  db1 -> db2  at least 17.5 s  db1
+    db1 lived, but was lost to the cluster: its heartbeat links or its Corosync
+    had failed\
+""")
+    assert tables.history(rows, 30, {}, 110) == snapshot("""\
+WHEN                 DATABASE    DOWNTIME         FENCED  CAUSE
+2026-12-20 14:05:00  db1 -> db2  at least 17.5 s  db1     db1 lived, but was lost to the cluster: its
+                                                          heartbeat links or its Corosync had failed\
+""")
+
+
 def test_backups_are_listed_oldest_first():
     rows = {"2026-02": ["154 MiB", "11.8", "node db2"], "2026-01": ["54 MiB", "11.8", "node db1"]}
     assert tables.backups({"restorable": ["from A to B"], "skipped": {"x": "damaged"}}, rows) == snapshot("""\

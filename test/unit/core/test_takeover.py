@@ -10,7 +10,9 @@ from facts import cluster
 from inline_snapshot import snapshot
 
 from hadb_core.findings import report
-from hadb_core.orch.takeover import badness, code, findings, headline, of_service, warnings
+from hadb_core.orch.takeover import findings, of_service, warnings
+from hadb_core.status.headline import badness, code
+from hadb_core.status.headline import line as headline
 
 STANDBY = {
     "code": "standby",
@@ -94,7 +96,7 @@ def test_a_second_device_is_told_where_the_bmc_is_silent():
             without_fencing(),
             "db1",
             READY,
-            "WARNING: database on db1, db2 cannot fence it: fence-db1 is stopped; fix its BMC, then `crm resource cleanup fence-db1`",
+            "WARNING: database on db1, db2 cannot fence it: fence-db1 is stopped; fix its BMC, then `salt-call --local pacemaker.cleanup fence-db1`",
         ),
         (cluster(), "stopped", READY, "DOWN: the database is stopped; the first cause"),
         (cluster(), LOST, READY, f"UNKNOWN: the database is {LOST}; the first cause"),
@@ -127,7 +129,7 @@ def test_a_stopped_device_of_another_kind_is_not_called_a_bmc():
     known["resources"]["fence-db1-strip"] = {"active": False, "failed": False}
     line = headline(known, "db1", READY, [])
     assert line.endswith(
-        "by fence-db1: fence-db1-strip is stopped; fix it, then `crm resource cleanup fence-db1-strip`"
+        "by fence-db1: fence-db1-strip is stopped; fix it, then `salt-call --local pacemaker.cleanup fence-db1-strip`"
     )
 
 

@@ -13,30 +13,38 @@ from inline_snapshot import snapshot
 from hadb_core.database import db_fitness
 from hadb_core.effects import db_client
 from hadb_core.errors import NotReady
+from hadb_core.findings import finding
 from support import load
 
 HERE = "mariadb  Ver 15.1 Distrib 10.11.18-MariaDB, for debian-linux-gnu (x86_64) using  EditLine wrapper"
 
 
+def returned(found):
+    return [one.returned() for one in found]
+
+
 def test_a_server_that_is_older_than_the_data_cannot_run_it() -> None:
-    assert list(db_fitness.other_release(HERE, "11.8.9-MariaDB")) == snapshot(
+    assert returned(db_fitness.other_release(HERE, "11.8.9-MariaDB")) == snapshot(
         [
             {
+                "code": "server-older",
                 "found": "the database server is 10.11, but the data is of 11.8",
                 "remedy": "upgrade the server's package here",
+                "warning": False,
             }
         ]
     )
-    assert list(db_fitness.other_release(HERE, "10.6.1-MariaDB")) == snapshot(
+    assert returned(db_fitness.other_release(HERE, "10.6.1-MariaDB")) == snapshot(
         [
             {
+                "code": "server-newer",
                 "found": "the database server is 10.11, the running one 10.6: a failover changes the data for good",
                 "remedy": "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
                 "warning": True,
             }
         ]
     )
-    assert list(db_fitness.other_release(HERE, "10.11.2-MariaDB")) == []
+    assert returned(db_fitness.other_release(HERE, "10.11.2-MariaDB")) == []
 
 
 def test_a_program_on_the_port_of_the_database_is_told() -> None:
@@ -46,41 +54,45 @@ def test_a_program_on_the_port_of_the_database_is_told() -> None:
     listens = (
         "   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 21 1\n"
     )
-    assert list(db_fitness.taken(3306, ["", head + listens])) == snapshot(
+    assert returned(db_fitness.taken(3306, ["", head + listens])) == snapshot(
         [
             {
+                "code": "port-taken",
                 "found": "another program listens on port 3306",
                 "remedy": "`ss -ltnp` on this node names it; stop and disable it",
+                "warning": False,
             }
         ]
     )
-    assert list(db_fitness.taken(3307, [head + listens])) == []
-    assert list(db_fitness.taken(3306, [head + listens.replace(" 0A ", " 01 ")])) == []
+    assert returned(db_fitness.taken(3307, [head + listens])) == []
+    assert returned(db_fitness.taken(3306, [head + listens.replace(" 0A ", " 01 ")])) == []
 
 
 def test_a_clock_that_would_jump_is_told() -> None:
-    assert list(db_fitness.other_clock(3600, {"zone": "SYSTEM", "offset": 0})) == snapshot(
+    assert returned(db_fitness.other_clock(3600, {"zone": "SYSTEM", "offset": 0})) == snapshot(
         [
             {
+                "code": "time-zone",
                 "found": "the time zone is not that of the running database: NOW() would jump by 60 minutes",
                 "remedy": "compare `timedatectl` on both nodes, then `timedatectl set-timezone ZONE`",
                 "warning": True,
             }
         ]
     )
-    assert list(db_fitness.other_clock(3600, {"zone": "SYSTEM", "offset": 3600})) == []
-    assert list(db_fitness.other_clock(3600, {"zone": "+00:00", "offset": 0})) == []
+    assert returned(db_fitness.other_clock(3600, {"zone": "SYSTEM", "offset": 3600})) == []
+    assert returned(db_fitness.other_clock(3600, {"zone": "+00:00", "offset": 0})) == []
 
 
 def test_a_certificate_is_told_before_it_expires() -> None:
     now = datetime.datetime(2026, 5, 1)
     ends = {days: now + datetime.timedelta(days=days) for days in (-3, 5, 30)}
     assert {
-        days: list(db_fitness.certificate("ssl_cert", "/c", end, now)) for days, end in ends.items()
+        days: returned(db_fitness.certificate("ssl_cert", "/c", end, now)) for days, end in ends.items()
     } == snapshot(
         {
             -3: [
                 {
+                    "code": "certificate-expired",
                     "found": "ssl_cert /c expired on 2026-04-28",
                     "remedy": "put a new certificate there, on both nodes: /c",
                     "warning": True,
@@ -88,6 +100,7 @@ def test_a_certificate_is_told_before_it_expires() -> None:
             ],
             5: [
                 {
+                    "code": "certificate-expiring",
                     "found": "ssl_cert /c expires in 5 days",
                     "remedy": "put a new certificate there, on both nodes: /c",
                     "warning": True,
@@ -192,7 +205,9 @@ def test_a_server_that_runs_on_removed_files_is_no_stranger(
     tmp_path: Path, salt: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    monkeypatch.setattr(db_fitness, "taken", lambda port, tables: [db_fitness.reason("a stranger", "look")])
+    monkeypatch.setattr(
+        db_fitness, "taken", lambda port, tables: [finding("port-taken", "a stranger", "look")]
+    )
     for ours, found in (
         (False, "a stranger"),
         (True, "the files of the running database are gone from /d/m"),
@@ -211,8 +226,10 @@ def test_a_node_without_a_server_says_nothing_else(
     assert load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path)) == snapshot(
         [
             {
+                "code": "server-unstartable",
                 "found": "no mariadb server is installed on this node",
                 "remedy": "run `state.apply hadb.package` first",
+                "warning": False,
             }
         ]
     )

@@ -11,7 +11,7 @@ import pytest
 from command_queue import Commands
 from joined_module import pacemaker
 
-from hadb_core.pacemaker import cib_merge
+from hadb_core.pacemaker import cib_health, cib_merge
 
 VERSIONS = ("2.1.5", "3.0.0", "3.0.3")
 
@@ -24,9 +24,26 @@ def version(request: pytest.FixtureRequest) -> str:
 @pytest.fixture
 def real(version: str) -> Callable[[str], str]:
     """Return a reader of fixtures of one Pacemaker version."""
-    return lambda name: (Path(__file__).parent / "fixtures" / f"{name}-{version}.xml").read_text(
-        encoding="utf-8"
-    )
+    return lambda name: _with_health_rule(_captured(name, version))
+
+
+@pytest.fixture
+def of_1_0_0(version: str) -> ET.Element:
+    """The live CIB of a cluster that hadb 1.0.0 configured."""
+    return cib_merge.parse(_captured("cib-running", version))
+
+
+def _captured(name: str, version: str) -> str:
+    return (Path(__file__).parent / "fixtures" / f"{name}-{version}.xml").read_text(encoding="utf-8")
+
+
+def _with_health_rule(output: str) -> str:
+    """The captured CIBs are those of 1.0.0; test/tool/test_health_rule.py has the real tools judge this addition."""
+    rule, tag = ET.tostring(cib_health.constraint(), encoding="unicode"), '<tag id="hadb">'
+    if tag not in output:
+        return output
+    recorded = f'{tag}<obj_ref id="{cib_health.CONSTRAINT}"/>'
+    return output.replace("</constraints>", f"{rule}</constraints>").replace(tag, recorded)
 
 
 @pytest.fixture

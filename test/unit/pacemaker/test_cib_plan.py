@@ -40,6 +40,15 @@ def test_a_cluster_that_hadb_configured_needs_nothing(running):
     assert not plan(running, wanted(document()))
 
 
+def test_a_cluster_of_1_0_0_gets_the_health_rule_and_nothing_else(of_1_0_0):
+    changes = plan(of_1_0_0, wanted(document())).changes()
+    assert changes.keys() == {"location loc-db-health", "tag hadb objects"}
+    assert changes["location loc-db-health"]["new"] == {
+        "rsc": "db",
+        "rule": "500000: hadb-health eq good and hadb-peer-health eq bad",
+    }
+
+
 def test_the_plan_is_empty_after_the_merge(running):
     for root in (blank(), running):
         for given in (document(), document(fencing={"action": "off"}), without_vip("nova", document())):

@@ -15,7 +15,7 @@ from hadb_core import notices
 from hadb_core.errors import HadbError
 from hadb_core.pacemaker.cib_simulation import Action
 from hadb_core.pacemaker.cib_status import status, stopped
-from hadb_core.pacemaker.takeover_obstacles import failure_timeout, left_behind, obstacles
+from hadb_core.status.obstacles import failure_timeout, left_behind, obstacles
 
 Real = Callable[[str], str]
 SIMULATE = ["crm_simulate", "--simulate"]
@@ -63,29 +63,36 @@ def test_a_node_that_says_it_sees_no_lun_is_not_ready(
 
 
 @pytest.mark.parametrize(
-    ("said", "code", "severity"),
+    ("node", "said", "code", "severity"),
     [
-        ("[commits-stalled] commits stand still; look", "commits-stalled", "down"),
-        ("", "monitor-stopped", "warning"),
+        ("db1", "[commits-stalled] commits stand still; look", "commits-stalled", "down"),
+        ("db1", "", "monitor-stopped", "warning"),
+        ("db2", "", "monitor-stopped", "warning"),
+        ("db2", "[vip-unreachable] db2 cannot connect; look", "vip-unreachable", "warning"),
     ],
 )
-def test_what_the_active_nodes_monitor_tells_counts_and_so_does_its_silence(
-    module, commands, real, monkeypatch, tmp_path, said, code, severity
+def test_what_either_nodes_monitor_tells_counts_and_so_does_its_silence(
+    module, commands, real, monkeypatch, tmp_path, node, said, code, severity
 ) -> None:
     monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path))
     commands.expect_status(real).expect(QUERY, out=real("cib-running"))
     commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, out='value="fit"')
-    for node, value in (("db2", "ok"), ("db1", said)):
-        commands.expect([*FITNESS[:3], "hadb-service", "--node", node], out=f'value="{value}"')
-    (finding,) = module.takeover()["findings"]
-    assert (finding["node"], finding["code"], finding["severity"]) == ("db1", code, severity)
+    for name, value in {"db2": "ok", "db1": "ok", node: said}.items():
+        commands.expect([*FITNESS[:3], "hadb-service", "--node", name], out=f'value="{value}"')
+    foreseen = module.takeover()
+    (finding,) = foreseen["findings"]
+    assert (foreseen["ready"], finding["node"], finding["code"], finding["severity"]) == (
+        True,
+        node,
+        code,
+        severity,
+    )
 
 
 def test_a_node_says_in_one_line_how_things_are(
     module: SimpleNamespace, commands: Commands, real: Real
 ) -> None:
-    for _ in range(2):
-        commands.expect_status(real).expect(QUERY, out=real("cib-running"))
+    commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(QUERY, out=real("cib-running"))
     commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, code=6)
     assert module.headline() == "OK: database on db1, db2 can take over"
     commands.expect(QUERY, code=102)
@@ -114,7 +121,7 @@ def test_what_stops_or_starts_elsewhere_is_left_behind() -> None:
 
 def test_everything_that_is_held_is_told_with_its_command(held: ET.Element, real: Real) -> None:
     found = obstacles(held, status(real("crm_mon-held")), ["db-lvm", "vip-glance"], "db", "db2")
-    assert [tuple(one) for one in found] == snapshot(
+    assert [(one.code, one.found, one.remedy) for one in found] == snapshot(
         [
             ("standby", "the node is in standby", "`crm node online db2`"),
             ("held", "db is banned from db2 (cli-ban-db-on-db2)", "`crm resource clear db`"),
@@ -139,7 +146,9 @@ def test_a_node_whose_pacemaker_is_stopped_is_told_although_it_counts_as_online(
 def test_a_node_that_once_had_no_agent_needs_a_cleanup(running: ET.Element) -> None:
     state = status((Path(__file__).parent / "fixtures/crm_mon-not_installed-3.0.0.xml").read_text())
     (found,) = obstacles(running, state, ["db-server", "vip-nova"], "db", "db2")
-    assert "(Not installed)" in found.found and "`crm resource cleanup db-server db2`" in found.remedy
+    assert (
+        "(Not installed)" in found.found and "`salt-call --local pacemaker.cleanup db-server`" in found.remedy
+    )
 
 
 def failed(root: ET.Element, node: str, counts: dict[str, str]) -> None:
@@ -161,17 +170,19 @@ def test_what_has_failed_as_often_as_it_may_is_told_with_the_last_reason(
     state["failures"].append(state["failures"][-1] | {"reason": "the disk is full"})
     state["failures"].append(state["failures"][0] | {"reason": "of the other node"})
     left = ["db-lvm", "db-fs", "db-server", "vip-nova"]
-    assert [tuple(one) for one in obstacles(held, state, left, "", "db2")][-2:] == snapshot(
+    assert [(one.code, one.found, one.remedy) for one in obstacles(held, state, left, "", "db2")][
+        -2:
+    ] == snapshot(
         [
             (
                 "resource-failed",
                 "db-lvm has failed there",
-                "fix that, then `crm resource cleanup db-lvm db2`",
+                "fix that, then `salt-call --local pacemaker.cleanup db-lvm`",
             ),
             (
                 "resource-failed",
                 "db-server has failed there (the disk is full)",
-                "fix that, then `crm resource cleanup db-server db2`",
+                "fix that, then `salt-call --local pacemaker.cleanup db-server`",
             ),
         ]
     )

@@ -10,7 +10,7 @@ import pytest
 from inline_snapshot import snapshot
 
 from hadb_core.pacemaker.cib_status import status, stopped
-from hadb_core.pacemaker.standstill import best, failures, waits, where
+from hadb_core.status.standstill import best, failures, waits, where
 
 Real = Callable[[str], str]
 
@@ -37,13 +37,13 @@ def test_a_start_that_failed_everywhere_is_told_with_the_way_to_try_again(real: 
         and "rror" in sentence
         and "). It is tried again 600 s after that, or at once" in sentence
     )
-    assert sentence.endswith("with `crm resource cleanup db-server`")
+    assert sentence.endswith("with `salt-call --local pacemaker.cleanup db-server`")
     assert where(status(real("crm_mon-refused")), "db-server") == "stopped"
 
 
 def test_a_failure_that_is_never_forgotten_is_not_tried_again_by_itself(real: Real) -> None:
     (sentence,) = told(real("crm_mon-refused"), 0)
-    assert sentence.endswith(". It is tried again with `crm resource cleanup db-server`")
+    assert sentence.endswith(". It is tried again with `salt-call --local pacemaker.cleanup db-server`")
 
 
 def test_a_start_under_way_is_told(real: Real) -> None:
@@ -63,7 +63,7 @@ def test_fencing_that_fails_is_told_with_what_a_human_can_do(real: Real) -> None
     first, second, third = told(real("crm_mon-unfenced"))
     assert first == snapshot("db1 has to be fenced: until then nothing is started that may still run there")
     assert second.startswith("Fencing db1 failed at 20") and "does its BMC answer?" in second
-    assert "`crm resource cleanup fence-db1` lets Pacemaker try again at once" in second
+    assert "`salt-call --local pacemaker.cleanup fence-db1` lets Pacemaker try again at once" in second
     assert third == "Only if you have looked and db1 is off: `stonith_admin --confirm=db1`"
 
 
@@ -105,7 +105,7 @@ def test_a_node_that_joins_and_a_blocked_resource_are_told(real: Real) -> None:
     assert waits({"db1": state}, 600) == snapshot(
         [
             "db2 is joining the cluster, or its Pacemaker does not run: `systemctl start pacemaker` there",
-            "db-fs is blocked, Pacemaker cannot recover it: repair what failed, then `crm resource cleanup db-fs`",
+            "db-fs is blocked, Pacemaker cannot recover it: repair what failed, then `salt-call --local pacemaker.cleanup db-fs`",
         ]
     )
 

@@ -74,7 +74,7 @@ def test_another_stall_is_no_part_of_the_outage(at, node):
 def test_a_node_that_is_lost_after_a_move_may_have_served():
     moved = (stopping(1000, "db1"), lost(1020, "db2"), fenced(1021, "db2"), started(1025, "db1"))
     assert history(*moved) == ["again on db1, at most 25 s, db2 fenced"]
-    assert history(*moved, started(1004, "db2")) == ["db1 -> db2, 4 s, db2 -> db1, 5 s, db2 fenced"]
+    assert history(*moved, started(1004, "db2")) == ["db1 -> db2, 4 s", "db2 -> db1, 5 s, db2 fenced"]
 
 
 def test_so_may_one_that_is_lost_a_second_time():
@@ -85,7 +85,7 @@ def test_so_may_one_that_is_lost_a_second_time():
 def test_a_start_that_follows_another_within_seconds_ends_its_outage():
     restarts = (stopping(1000, "db1"), started(1002, "db1"), stopping(1003, "db1"), started(1006, "db1"))
     moved = (stopping(DAY, "db1"), started(DAY + 4, "db2"))
-    assert history(*restarts, *moved) == ["again on db1, 2 s, again on db1, 3 s", "db1 -> db2, 4 s"]
+    assert history(*restarts, *moved) == ["again on db1, 2 s", "again on db1, 3 s", "db1 -> db2, 4 s"]
 
 
 SPLIT = (lost(1000, "db1"), lost(1000, "db2"), fenced(1003, "db2"), booted(1100, "db2"))
@@ -232,3 +232,27 @@ def test_wherever_the_journals_begin_no_outage_is_made_up(days, begins):
     said, ways = lived(days)
     kept = [one for one in said if one.at >= begins[one.node]]
     assert set(measured([*kept, *(Said(at, node, *BEGINS) for node, at in begins.items())])) <= set(ways)
+
+
+def outage(at, node, code):
+    return Said(at, node, "pacemaker-attrd", f" notice: Setting hadb-outage[{node}]: over -> {code}")
+
+
+def test_each_outage_has_its_own_row_and_cause_also_where_the_journals_never_fall_silent():
+    chatter = [
+        Said(at, "db1", "corosync", "[KNET  ] link: host: 2 link: 0 is down") for at in range(990, 1300, 20)
+    ]
+    network = (outage(1007, "db1", "network-lost"), stopping(1022, "db1"), started(1030, "db2"))
+    storage = (
+        outage(1207, "db2", "storage-stalled"),
+        lost(1225, "db2"),
+        fenced(1226, "db2"),
+        started(1232, "db1"),
+    )
+    rows = [
+        line(one)[20:] for one in incidents([started(0, "db1"), *chatter, *network, *storage]) if one.counts
+    ]
+    assert rows == [
+        "db1 -> db2, 30 s: db1 had lost the client network",
+        "db2 -> db1, 32 s, db2 fenced: db2 had lost every path to a LUN, or its storage stood still",
+    ]

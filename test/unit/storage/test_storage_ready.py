@@ -35,7 +35,9 @@ HEALTHY: dict[str, Any] = {
 
 def told(**changed: Any) -> list[tuple[str, str, bool]]:
     facts = deepcopy(HEALTHY) | changed
-    return [(one["found"], one["remedy"], one["warning"]) for one in storage_ready.unfit(DOCUMENT, facts)]
+    return [
+        (one.found, one.remedy, one.severity == "warning") for one in storage_ready.unfit(DOCUMENT, facts)
+    ]
 
 
 def paths(**states: str) -> dict[str, Any]:

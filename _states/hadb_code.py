@@ -1,0 +1,45 @@
+"""hadb's own code on a node. Salt knows its function as ``hadb``, like those of ``hadb.py``."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from hadb_core.effects import installation
+from hadb_core.errors import HadbError
+from hadb_core.outcome import converge
+from hadb_core.plan import Plan, Step
+
+__virtualname__ = "hadb"
+
+
+def __virtual__() -> str:
+    return __virtualname__
+
+
+def code_installed(name: str) -> dict[str, Any]:
+    """
+    A directory holds the ``hadb_core`` of this minion's modules, for the services that run without Salt.
+
+    name
+        The directory.
+
+    .. code-block:: yaml
+
+        hadb code is installed:
+          hadb.code_installed:
+            - name: /usr/lib/hadb/1.1.0
+    """
+    package = Path(name, "hadb_core")
+
+    def plan() -> Plan:
+        installed, wanted = installation.digest(package), installation.digest(installation.SOURCE)
+        return Plan(() if installed == wanted else (Step("install", str(package), installed, wanted),))
+
+    def apply(_: Plan) -> None:
+        try:
+            installation.install(__salt__["cmd.run_all"], package)
+        except OSError as error:
+            raise HadbError(f"cannot install {package}: {error}") from None
+
+    return converge(name, plan=plan, apply=apply, test=__opts__["test"], done=f"{package} is installed")
