@@ -34,7 +34,12 @@ _HOLDER = "`SHOW PROCESSLIST` on the active node shows who holds them"
 
 
 class Sample(NamedTuple):
-    """One answer of the server; ``logged`` counts the bytes of its redo log, and so grows with every commit."""
+    """One answer of the server.
+
+    logged, changed
+        Bytes of redo log, and rows that statements have changed. Commits advance while both grow: purge writes the
+        log for seconds under a global lock, and rows may be those of temporary tables.
+    """
 
     version: str
     read_only: bool
@@ -42,6 +47,7 @@ class Sample(NamedTuple):
     connections: int
     running: int
     logged: int
+    changed: int
 
 
 class Process(NamedTuple):
@@ -55,17 +61,17 @@ class Process(NamedTuple):
 class Commits:
     """Follows for how long writers have been waiting while nothing was committed."""
 
-    _logged: int = -1
+    _last: Sample | None = None
     _unblocked_at: float = 0.0
     _waiting: str = ""
 
     def needs_processes(self, sample: Sample) -> bool:
         """Return whether the counters leave it open that commits succeed. The process list costs more than they do."""
-        return sample.running > 1 and (sample.logged == self._logged or bool(self._waiting))
+        return sample.running > 1 and (not self._has_advanced(sample) or bool(self._waiting))
 
     def look(self, now: float, sample: Sample, processes: Iterable[Process]) -> Finding | None:
         """Take one look, and return that commits stall."""
-        has_advanced, self._logged = sample.logged != self._logged, sample.logged
+        has_advanced, self._last = self._has_advanced(sample), sample
         waits = {_wait(one, has_advanced) for one in processes}
         self._waiting = next((code for code in ("commits-stalled", "writes-blocked") if code in waits), "")
         if not self._waiting:
@@ -78,10 +84,12 @@ class Commits:
             )
         return finding(self._waiting, "commits stand still, as under a global read lock", _HOLDER)
 
+    def _has_advanced(self, sample: Sample) -> bool:
+        return not self._last or (sample.logged != self._last.logged and sample.changed != self._last.changed)
+
 
 def _wait(process: Process, has_advanced: bool) -> str:
     verb = _verb(process.statement)
-    # Purge writes to the log under a global lock too.
     if process.state in _GLOBAL_LOCKS and verb not in _NO_WRITE:
         return "commits-stalled"
     if has_advanced:

@@ -13,8 +13,9 @@ from hadb_core.monitor.commits import Process, Sample
 from hadb_core.process import LOCALE
 
 _END = "end of the answer"
-_SAMPLE = """SHOW GLOBAL STATUS
- WHERE Variable_name IN ('Innodb_os_log_written', 'Threads_connected', 'Threads_running');
+_CHANGES = ("Handler_write", "Handler_update", "Handler_delete")
+_COUNTERS = ("Innodb_os_log_written", "Threads_connected", "Threads_running", *_CHANGES)
+_SAMPLE = f"""SHOW GLOBAL STATUS WHERE Variable_name IN {_COUNTERS};
 SELECT VERSION(), @@read_only, @@max_connections"""
 # Columns of SHOW PROCESSLIST.
 _STATE, _INFO = 6, 7
@@ -38,6 +39,7 @@ class Session:
             connections=counters["Threads_connected"],
             running=counters["Threads_running"],
             logged=counters["Innodb_os_log_written"],
+            changed=sum(counters[name] for name in _CHANGES),
         )
 
     def processes(self) -> list[Process]:

@@ -5,15 +5,17 @@ import pytest
 from hadb_core.monitor import commits
 from hadb_core.monitor.commits import Process, Sample
 
-WELL = Sample("11.8.9-MariaDB", read_only=False, max_connections=10, connections=3, running=2, logged=0)
+WELL = Sample(
+    "11.8.9-MariaDB", read_only=False, max_connections=10, connections=3, running=2, logged=0, changed=0
+)
 BACKUP_LOCK, TABLE_LOCK = "Waiting for backup lock", "Waiting for table metadata lock"
 
 
-def codes(process, advances=False):
+def codes(process, advances=False, purges=False):
     """The code at each look, one every 2 s, while a session is in one state."""
     followed, found = commits.Commits(), []
     for second in range(0, 12, 2):
-        sample = WELL._replace(logged=second * advances)
+        sample = WELL._replace(logged=second * (advances or purges), changed=second * advances)
         notice = followed.look(second, sample, [process] if followed.needs_processes(sample) else [])
         found.append(notice and notice.code)
     return found
@@ -37,11 +39,15 @@ def test_a_writer_that_waits_while_nothing_commits_is_reported_after_seven_secon
     assert codes(process) == [None] * 4 + [code] * 2
 
 
+def test_purge_under_a_global_lock_does_not_delay_that():
+    assert codes(Process(BACKUP_LOCK, "DELETE FROM t"), purges=True) == [None] * 4 + ["commits-stalled"] * 2
+
+
 def test_while_others_commit_one_slow_commit_is_no_outage_and_the_process_list_is_not_read():
     assert codes(Process("Commit", "COMMIT"), advances=True) == [None] * 6
     followed = commits.Commits()
     followed.look(0, WELL, [])
-    assert not followed.needs_processes(WELL._replace(logged=1))
+    assert not followed.needs_processes(WELL._replace(logged=1, changed=1))
     assert not followed.needs_processes(WELL._replace(running=1))
 
 
