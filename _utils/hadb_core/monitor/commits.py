@@ -62,6 +62,7 @@ class Commits:
     """Follows for how long writers have been waiting while nothing was committed."""
 
     _last: Sample | None = None
+    _looked_at: float | None = None
     _unblocked_at: float = 0.0
     _waiting: str = ""
 
@@ -75,8 +76,10 @@ class Commits:
         waits = {_wait(one, has_advanced) for one in processes}
         self._waiting = next((code for code in ("commits-stalled", "writes-blocked") if code in waits), "")
         if not self._waiting:
-            self._unblocked_at = now
-        if now - self._unblocked_at < TOLD:
+            # The last of the commits since the look before may have come right after it.
+            self._unblocked_at = self._looked_at if has_advanced and self._looked_at is not None else now
+        self._looked_at = now
+        if not self._waiting or now - self._unblocked_at < TOLD:
             return None
         if self._waiting == "writes-blocked":
             return finding(

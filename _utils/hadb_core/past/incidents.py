@@ -55,14 +55,17 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     known = {line: sign for line in lines if line not in first and (sign := signs.read(line))}
     idle = {line for line in first if all(one.at != line.at for one in away)}
     groups = _groups([line for line in lines if line in known or (line in events and line not in idle)], away)
+    groups = _with_what_followed(groups, known, away)
+    # An outage that is dated back may begin during the lines of the one before: the last claim counts.
+    owner = {one: number for number, group in enumerate(groups) for one in _outages_of(group, away)}
     return [
         _incident(
             group,
             [known[line] for line in group if line in known],
             [events[line] for line in group if line in events],
-            away,
+            [one for one in away if owner.get(one) == number],
         )
-        for group in _with_what_followed(groups, known, away)
+        for number, group in enumerate(groups)
     ]
 
 
@@ -92,9 +95,8 @@ def journal(one: Incident) -> list[str]:
 
 
 def _incident(
-    said: list[Said], found: Sequence[Sign], events: Sequence[Event], away: Sequence[Outage]
+    said: list[Said], found: Sequence[Sign], events: Sequence[Event], ended: list[Outage]
 ) -> Incident:
-    ended = _outages_of(said, away)
     # Of one rank the first: the others follow from it.
     first = min(
         _causes(found, {one.source for one in ended}),

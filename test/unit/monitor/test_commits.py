@@ -39,6 +39,18 @@ def test_a_writer_that_waits_while_nothing_commits_is_reported_after_seven_secon
     assert codes(process) == [None] * 4 + [code] * 2
 
 
+def test_a_stall_counts_from_the_look_before_the_last_commits():
+    followed, waiting = commits.Commits(), [Process(BACKUP_LOCK, "DELETE FROM t")]
+    followed.look(100, WELL, [])
+    stalled = WELL._replace(logged=1, changed=1)
+    followed.look(102, stalled, [])
+    assert [bool(followed.look(second, stalled, waiting)) for second in (104, 106, 107)] == [
+        False,
+        False,
+        True,
+    ]
+
+
 def test_purge_under_a_global_lock_does_not_delay_that():
     assert codes(Process(BACKUP_LOCK, "DELETE FROM t"), purges=True) == [None] * 4 + ["commits-stalled"] * 2
 

@@ -234,8 +234,14 @@ def test_wherever_the_journals_begin_no_outage_is_made_up(days, begins):
     assert set(measured([*kept, *(Said(at, node, *BEGINS) for node, at in begins.items())])) <= set(ways)
 
 
-def outage(at, node, code):
-    return Said(at, node, "pacemaker-attrd", f" notice: Setting hadb-outage[{node}]: over -> {code}")
+def outage(at, node, code, before="over"):
+    return Said(at, node, "pacemaker-attrd", f" notice: Setting hadb-outage[{node}]: {before} -> {code}")
+
+
+def test_a_link_that_flaps_has_each_outage_once():
+    first = (outage(1007, "db1", "network-lost"), outage(1020, "db1", "over", "network-lost"))
+    second = (outage(1025, "db1", "network-lost"), stopping(1033, "db1"), started(1041, "db2"))
+    assert history(*first, *second) == ["stood still on db1, 20 s", "db1 -> db2, 23 s"]
 
 
 def test_each_outage_has_its_own_row_and_cause_also_where_the_journals_never_fall_silent():
