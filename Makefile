@@ -34,7 +34,7 @@ demo: machine host ## two blank nodes become a fenced database, watched live; le
 check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 	@$(STEPS) $(CHECK)
 
-test: machine ## what CI runs: check, then a real pair is built, broken and restored; twenty minutes
+test: machine ## what CI runs: check, then a real pair is built, broken and restored; under twenty minutes
 	@$(STEPS) $(CHECK) host images smoke
 
 test-all: machine ## also both Salts, the real tools, 25 faults, and coverage; an hour

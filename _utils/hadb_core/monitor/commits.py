@@ -66,9 +66,14 @@ class Commits:
     _unblocked_at: float = 0.0
     _waiting: str = ""
 
+    @property
+    def is_waiting(self) -> bool:
+        """Whether a writer was waiting at the last look."""
+        return bool(self._waiting)
+
     def needs_processes(self, sample: Sample) -> bool:
         """Return whether the counters leave it open that commits succeed. The process list costs more than they do."""
-        return sample.running > 1 and (not self._has_advanced(sample) or bool(self._waiting))
+        return sample.running > 1 and (not self._has_advanced(sample) or self.is_waiting)
 
     def look(self, now: float, sample: Sample, processes: Iterable[Process]) -> Finding | None:
         """Take one look, and return that commits stall."""

@@ -54,7 +54,7 @@ class Server:
                 self._follow(server)
             elif server:
                 if node.now >= self._next_probe and self._answers():
-                    self._next_probe = node.now + _INTERVAL
+                    self._next_probe = node.now + (0 if self._commits.is_waiting else _INTERVAL)
             elif not node.is_mounted():
                 self._next_probe = node.now + _INTERVAL
             time.sleep(1)

@@ -11,7 +11,7 @@ from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
-_LOCKED = 30
+_LOCKED = 60
 _CRASHES = 4
 _ROWS = 20_000
 # hadb-monitor saves the list of hot pages a minute after a start, and then every five.
@@ -44,9 +44,13 @@ def block_commits(stage: Stage) -> None:
     """Somebody holds a global read lock: everybody tells, and nobody kills the server."""
     lab, hold = stage.lab, f"FLUSH TABLES WITH READ LOCK; DO SLEEP({_LOCKED})"
     with ridden_out(stage, "commits stood still"):
-        lab.ask(stage.active, f"systemd-run --quiet --collect mariadb --execute '{hold}'")
+        lab.ask(stage.active, f"systemd-run --quiet --collect --unit=hadb-lock mariadb --execute '{hold}'")
         stage.wait_told("commits stand still")
-        assert "commits stand still" in lab.runner("verify")["clients"]
+        verified = lab.runner("verify")
+        assert "commits stand still" in verified["clients"], verified
+        # The lock lasts until both have answered, however slow the master is. The server ends the session of a
+        # sleeping client that has gone.
+        lab.ask(stage.active, "systemctl stop hadb-lock", check=False)
         stage.wait_served(time.monotonic())
 
 
@@ -135,7 +139,7 @@ def _pages(stage: Stage, node: str) -> int:
 SCENARIOS = (
     Scenario("concurrent updates of one row", update_concurrently),
     Scenario("index larger than tmp", sort_on_disk),
-    Scenario("commits stand still", block_commits, budget=2 * _LOCKED),
+    Scenario("commits stand still", block_commits, budget=_LOCKED),
     Scenario("server overloaded", overload, budget=FAILOVER),
     Scenario("crash loop without a peer", crash_without_a_peer, budget=FAILOVER, explained=("db-server",),
              cases=("D4",)),
