@@ -50,7 +50,7 @@ def replace(
         raises, the old file stays as it is.
     """
     place = Path(path)
-    _make(place.parent)
+    make_directory(place.parent)
     # 0600 from the first byte, whatever the umask; in the same directory, so that it can be renamed.
     handle, draft = tempfile.mkstemp(dir=place.parent, prefix=f".{place.name}.")
     try:
@@ -112,7 +112,7 @@ def scratch(path: str | Path) -> Iterator[Path]:
     """Give an empty directory that only this account can enter, and remove it afterwards; also what an earlier run left there."""
     folder = Path(path)
     shutil.rmtree(folder, ignore_errors=True)
-    _make(folder.parent)
+    make_directory(folder.parent)
     folder.mkdir(mode=0o700)
     try:
         yield folder
@@ -120,7 +120,8 @@ def scratch(path: str | Path) -> Iterator[Path]:
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def _make(folder: Path) -> None:
+def make_directory(folder: Path) -> None:
+    """Make a directory and those above it that are missing, 0755 whatever the umask."""
     missing = [one for one in (folder, *folder.parents) if not one.is_dir()]
     for one in reversed(missing):
         one.mkdir(exist_ok=True)

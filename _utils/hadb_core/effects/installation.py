@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 import hadb_core
+from hadb_core import files
 from hadb_core.process import RunAll, run
 
 SOURCE = Path(hadb_core.__file__).parent
@@ -27,7 +28,7 @@ def install(run_all: RunAll, package: Path) -> None:
     for leftover in (draft, old):
         shutil.rmtree(leftover, ignore_errors=True)
     for name in _sources(SOURCE):
-        (draft / name).parent.mkdir(mode=0o755, parents=True, exist_ok=True)
+        files.make_directory((draft / name).parent)
         shutil.copyfile(SOURCE / name, draft / name)
         (draft / name).chmod(0o644)
     # Renamed before its content is on the disk, a power cut would leave empty files.

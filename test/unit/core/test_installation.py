@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 
@@ -30,6 +31,15 @@ def test_a_dry_run_foretells_the_installation_and_a_second_run_changes_nothing(i
     done = install()
     assert (done["result"], done["changes"]) == (True, foretold["changes"])
     assert install()["changes"] == {}
+
+
+def test_pacemakers_account_can_reach_the_agents_files_whatever_the_minions_umask(install, tmp_path):
+    usual = os.umask(0o077)
+    try:
+        install()
+    finally:
+        os.umask(usual)
+    assert (tmp_path / "1.1.0").stat().st_mode & 0o777 == 0o755
 
 
 @pytest.mark.parametrize("name", ["monitor/service.py", "monitor/of_another_release.py"])
