@@ -100,6 +100,8 @@ def moment(until: object) -> float | None:
     if until is None or until == "":
         return None
     text = re.sub(r" ?(Z|UTC)$", "+00:00", str(until).strip().upper())
+    # Only whole seconds count, and Python 3.10 takes a fraction only with three or six digits.
+    text = re.sub(r"(?<=:\d\d:\d\d)[.,]\d+", "", text)
     if text == "NOW":
         return math.inf
     try:

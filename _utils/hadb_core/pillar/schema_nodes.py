@@ -84,7 +84,8 @@ NODE = record(
             "Other fence devices, by names of your own. They count where the BMC fails or there is none, and all of them have to succeed.",
             DEVICE,
             minProperties=1,
-        ),
+        )
+        | {"example": {"strip": {"agent": "fence_apc_snmp"}}},
     },
     ("address", "links"),
 ) | {"either": ["bmc", "fencing"]}

@@ -1,0 +1,1 @@
+"""What becomes of each thing that a pair built by hand has: kept, changed or refused. Pure."""

@@ -1,0 +1,264 @@
+"""Each element and parameter of the old CIB."""
+
+from __future__ import annotations
+
+import copy
+import re
+import xml.etree.ElementTree as ET
+from collections.abc import Iterator, Mapping
+
+from hadb_core.adoption.items import AT_ONCE, Item, changed, is_secret, kept, refused
+from hadb_core.pacemaker import cib_adopt, cib_merge
+from hadb_core.pacemaker.cib_adopt import Predecessor
+from hadb_core.pacemaker.cib_facts import label, shown
+from hadb_core.pacemaker.cib_objections import parameters
+from hadb_core.pacemaker.cib_values import boolean, canonical, old_property_name
+from hadb_core.pacemaker.cib_wanted import TAG, Wanted
+from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
+
+_NEXT_START = "at the resource's next start"
+# What the stock agents call hadb's parameters.
+_CALLED = {
+    "volgrpname": "vgname",
+    "ipv6addr": "ip",
+    "ipaddr": "ip",
+    "login": "username",
+    "userid": "username",
+}
+# With another value hadb's resource would be another thing: where the pillar has it.
+_IDENTITY = {
+    "vgname": "hadb:storage:vg",
+    "lvname": "hadb:storage:lv",
+    "directory": "hadb:storage:filesystem:mount_point",
+    "fstype": "hadb:storage:filesystem:type",
+    "datadir": "hadb:database:datadir",
+    "ip": "hadb:vips, or hadb:nodes for a fence device",
+}
+# How the old agent did its work, as name=value; hadb's has its own way.
+_OF_THE_AGENT = {
+    VOLUME: r"vg_access_mode=system_id|activation_mode=exclusive|exclusive=true",
+    FILESYSTEM: r"(options|run_fsck|fast_stop|force_unmount|statusfile_prefix"
+    r"|term_signals|kill_signals|signal_delay)=.*",
+    SERVER: r"(client_binary|test_table|test_user|test_passwd|enable_creation|additional_parameters)=.*",
+    "vip": r"(arp_\w+|nodad|flush_routes|run_arping)=.*",
+    "fence": r"(pcmk_\w+|passw(or)?d(_script)?|\w+_timeout|power_wait|delay|action|method|hostname|retry_on|verbose)=.*"
+    r"|ipport=623|interface=lanplus",
+}
+_POLICIES = ("resource-stickiness", "migration-threshold", "failure-timeout", "priority", "multiple-active")
+_SETS = {"instance_attributes": "param", "meta_attributes": "meta"}
+_SBD = ("fence_sbd", "external/sbd", "fence_watchdog")
+_NO_SBD = "hadb does not support SBD; fence by BMCs or another device, and switch SBD off first"
+
+
+def items(root: ET.Element, wanted: Wanted) -> Iterator[Item]:
+    """Yield what becomes of a live CIB."""
+    root = copy.deepcopy(root)
+    for pair in root.iterfind("configuration//nvpair[@value]"):
+        pair.set("value", shown(pair.get("name", ""), pair.get("value")) or "")
+    old = cib_adopt.predecessor(root, wanted)
+    yield from _obstacles(root, old)
+    rebound = dict(zip(old.bound, old.rebound, strict=True))
+    for element in old.objects:
+        if element in rebound:
+            now = ", ".join(dict.fromkeys(cib_adopt.named(rebound[element])))
+            yield from (kept(f"{name}, for {now}", value) for name, value in _leaves(rebound[element]))
+        elif element.tag.startswith(("rsc_", "fencing-")):
+            yield changed(label(element), _whole(element), "hadb's own constraints and fencing levels")
+        else:
+            yield from _resource(element, old, wanted)
+    yield from _others(root, old, wanted)
+
+
+def _obstacles(root: ET.Element, old: Predecessor) -> Iterator[Item]:
+    for name, top in old.strangers.items():
+        way_on = f"take it out first, while the database runs: `crm configure modgroup {top} remove {name}`"
+        yield refused(f"primitive {name}", f"is in {top} and does nothing that hadb knows", way_on)
+    for role in (role for role in (FILESYSTEM, SERVER) if role not in old.successors.values()):
+        yield refused(
+            f"no resource does what {role} would",
+            None,
+            "compare mount point and data directory with the pillar",
+        )
+    for device in (one for one in root.iter("primitive") if one.get("type") in _SBD):
+        yield refused(label(device), device.get("type"), _NO_SBD)
+    for pair in root.iterfind("configuration//nvpair"):
+        name, value = old_property_name(pair.get("name", "")), pair.get("value", "")
+        if (name == "stonith-watchdog-timeout" and value.strip("0s")) or (
+            name == "have-watchdog" and boolean(value)
+        ):
+            yield refused(f"property {name}", value, _NO_SBD)
+    held = [*cib_merge.properties(root), *root.iterfind("configuration/nodes//nvpair")]
+    for pair in (one for one in held if one.get("name") in ("maintenance-mode", "maintenance")):
+        if boolean(pair.get("value", "")):
+            yield refused(
+                pair.get("name", ""),
+                pair.get("value"),
+                "an adoption would end your maintenance; end it first",
+            )
+
+
+def _resource(element: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator[Item]:
+    own = element.get("id", "")
+    if own in old.strangers:
+        return
+    name, successor = label(element), old.successors.get(own, "")
+    if element.tag not in ("primitive", "group") or element.get("template"):
+        yield refused(
+            name, _attributes(element), "hadb has plain primitives and one group; make it one of these first"
+        )
+        return
+    theirs = _successors(element, successor, wanted)
+    yield changed(name, _attributes(element) or "present", ", ".join(map(label, theirs)) or None)
+    for child in element:
+        if child.tag == "primitive":
+            yield from _resource(child, old, wanted)
+        elif child.tag == "operations":
+            yield from (changed(f"{name} op", _whole(op), "as in hadb:pacemaker:operations") for op in child)
+        elif child.tag in _SETS and set(child.attrib) == {"id"} and all(one.tag == "nvpair" for one in child):
+            for key, value in ((pair.get("name", ""), pair.get("value", "")) for pair in child):
+                if child.tag == "meta_attributes":
+                    yield _meta(element, key, value, wanted)
+                else:
+                    yield _parameter(element, key, value, theirs)
+        else:
+            yield refused(
+                f"{name} {child.tag}",
+                _whole(child),
+                f"hadb does not know it; remove it: `crm configure edit {own}`",
+            )
+
+
+def _successors(element: ET.Element, successor: str, wanted: Wanted) -> list[ET.Element]:
+    every = [one for top in wanted.resources for one in top.iter() if one.tag in ("primitive", "group")]
+    if element.get("class") != "stonith":
+        return [one for one in every if one.get("id") == successor]
+    devices = [one for one in every if one.get("class") == "stonith"]
+    return [
+        one for one in devices if cib_adopt.speaks_of(element, [parameters(one)["pcmk_host_list"]])
+    ] or devices
+
+
+def _parameter(element: ET.Element, key: str, value: str, theirs: list[ET.Element]) -> Item:
+    name, called = f"{label(element)} param {key}", _CALLED.get(key, key)
+    given = [found[word] for found in map(parameters, theirs) for word in (key, called) if word in found]
+    plain = value.partition("/")[0] if called == "ip" else value.rstrip("/") or value
+    if plain in given:
+        return kept(name, value)
+    if called in _IDENTITY and value != "auto":
+        return refused(
+            name,
+            value,
+            f"the pillar has {' and '.join(dict.fromkeys(given)) or 'none'}; correct {_IDENTITY[called]}",
+        )
+    role = theirs[0].get("id", "") if theirs else ""
+    of_agent = _OF_THE_AGENT.get(role) or _OF_THE_AGENT.get(role.partition("-")[0], "")
+    if key != "vg_access_mode" and given:
+        return changed(name, value, given[0], _NEXT_START)
+    if is_secret(key) and role.startswith("fence"):
+        return changed(name, value, None, "at once; it moves to a file that only root can read")
+    if re.fullmatch(of_agent, f"{key}={value}"):
+        return changed(name, value, None, _NEXT_START)
+    remove = f"`crm resource param {element.get('id')} delete {key}`"
+    return refused(
+        name, value, f"hadb's resource would not have it; if it is not needed, in maintenance mode {remove}"
+    )
+
+
+def _meta(element: ET.Element, key: str, value: str, wanted: Wanted) -> Item:
+    name, remove = f"{label(element)} meta {key}", f"`crm resource meta {element.get('id')} delete {key}`"
+    usual = {
+        "target-role": value.lower() == "started",
+        "is-managed": boolean(value),
+        "maintenance": not boolean(value),
+    }
+    if key in usual:
+        return (
+            kept(name, value)
+            if usual[key]
+            else refused(name, value, f"this hold would end with the resource; lift it first: {remove}")
+        )
+    if key in _POLICIES:
+        return changed(name, value, wanted.defaults.get(key, "hadb's own"))
+    if (key, value) == ("provides", "unfencing"):
+        return refused(
+            name,
+            value,
+            "hadb does not unfence; use hadb:fencing:reservations in its place, and remove the device",
+        )
+    return refused(name, value, f"hadb's resource would not have it; if it is not needed, {remove}")
+
+
+def _others(root: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator[Item]:
+    """Yield all that does not go, as hadb's merge leaves it."""
+    rest = copy.deepcopy(root)
+    going = {(one.tag, one.get("id")) for one in old.objects}
+    for section in rest.iterfind("configuration/*"):
+        section[:] = [one for one in section if (one.tag, one.get("id")) not in going]
+    gone = {one.get("id", "") for top in old.objects for one in top.iter()}
+    for element in rest.iterfind("configuration//*"):
+        if lost := _lost(element, gone, old.successors):
+            yield refused(
+                label(element),
+                f"refers to {lost}, which hadb replaces",
+                "take the reference out, and put it back afterwards",
+            )
+    ours = {one.get("id") for one in (*wanted.resources, *wanted.constraints, *wanted.levels)} | {TAG}
+    before, after = (
+        dict(
+            leaf
+            for one in cib.iterfind("configuration/*/*")
+            if one.get("id") not in ours
+            for leaf in _leaves(one)
+        )
+        for cib in (rest, cib_merge.merge(rest, wanted))
+    )
+    for name in {**before, **after}:
+        was, becomes = before.get(name), after.get(name)
+        word = name.rpartition(" ")[2]
+        if was is not None and becomes is not None and canonical(word, was) == canonical(word, becomes):
+            yield kept(name, was)
+        elif was or becomes:
+            yield changed(name, was, becomes, f"{AT_ONCE}, for all resources")
+
+
+def _lost(element: ET.Element, gone: set[str], successors: Mapping[str, str]) -> str:
+    """Return what an element names, that will not be there."""
+    names = [
+        element.get("id-ref"),
+        element.get("reference"),
+        element.get("id") if element.tag == "obj_ref" else None,
+    ]
+    if pattern := element.get("rsc-pattern", "").removeprefix("!"):
+        names += [
+            old
+            for old, new in successors.items()
+            if bool(re.search(pattern, old)) != bool(re.search(pattern, new))
+        ]
+    return next((name for name in names if name in gone), "")
+
+
+def _leaves(element: ET.Element, place: str = "") -> Iterator[tuple[str, str]]:
+    """Yield all that an element says, by names that are the same in another CIB."""
+    if element.tag == "nvpair":
+        yield f"{place} {old_property_name(element.get('name', ''))}", element.get("value", "")
+        return
+    here = f"{place} {label(element) if element.get('id') else element.tag}".strip()
+    if _attributes(element) or not len(element):
+        yield here, _attributes(element)
+    for child in element:
+        yield from _leaves(child, here)
+
+
+def _attributes(element: ET.Element) -> str:
+    return " ".join(f"{key}={value}" for key, value in element.attrib.items() if key != "id")
+
+
+def _whole(element: ET.Element) -> str:
+    """Return all of an element in one line."""
+    parts = (
+        f"{one.get('name')}={one.get('value')}"
+        if one.tag == "nvpair"
+        else _attributes(one) or (one.get("id", "") if one.tag == "resource_ref" else "")
+        for one in element.iter()
+    )
+    return " ".join(filter(None, parts))

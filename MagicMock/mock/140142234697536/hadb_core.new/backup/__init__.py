@@ -1,0 +1,1 @@
+"""Backups, the binlog archive, and restores: docs/backup-format.md."""

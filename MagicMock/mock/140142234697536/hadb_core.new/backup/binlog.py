@@ -1,0 +1,232 @@
+"""What a binlog file proves about itself: where its whole transactions end, when, and what came before.
+
+Only event headers and transaction boundaries are read, which MariaDB and MySQL share (format 4). Their own
+tools decode the rest, but cannot tell a transaction that a crash tore from a copy that was cut short.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+import re
+import struct
+import zlib
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import BinaryIO, NamedTuple
+
+from hadb_core import untrusted
+
+_MAGIC = b"\xfebin"
+_HEADER = struct.Struct("<IBIIIH")  # time, type, server id, size, end position, flags
+_IN_USE = 21  # offset of the flag that the server clears when it closes the file
+_QUERY, _STOP, _ROTATE, _FORMAT, _INCIDENT = 2, 3, 4, 15, 26
+_GTID, _GTID_LIST, _ENCRYPTION, _COMPRESSED_QUERY = 162, 163, 164, 165
+_MYSQL_GTIDS = (33, 34, 42)
+_COMMITS = (16, 38, 40)  # XID, XA PREPARE, a compressed transaction
+_CHUNK = 1 << 20
+# A `~` marks the second copy that backup format 1 kept of a log while it was fetched again.
+_NAME = re.compile(r"(.+)\.(\d{6,})~?")
+
+Gtids = dict[tuple[int, int], int]
+"""MariaDB's last sequence number by domain and server."""
+
+
+class Position(NamedTuple):
+    """A place in the binlogs of one timeline."""
+
+    number: int
+    offset: int
+
+
+@dataclass
+class Scan:
+    """What was read of a file.
+
+    end, time
+        The offset behind the last whole transaction, and the latest time up to there.
+    closed
+        The file says that nothing follows in it.
+    stopped
+        What follows ``end`` is at or after the time that was asked for.
+    fault
+        Why nothing behind ``end`` can be trusted. A torn end is no fault.
+    before, after
+        The GTID state at its beginning and at ``end``; ``None`` where that is not known.
+    """
+
+    path: Path
+    end: int = 0
+    time: int = 0
+    closed: bool = False
+    stopped: bool = False
+    fault: str = ""
+    before: Gtids | None = None
+    after: Gtids | None = None
+
+
+class _Event(NamedTuple):
+    time: int
+    kind: int
+    server: int
+    end: int
+    body: bytes  # of a large one only the beginning
+
+
+class _Damaged(Exception):
+    pass
+
+
+def number(name: str) -> int:
+    """Return the number of a binlog by its name, 0 for any other file."""
+    found = _NAME.fullmatch(name)
+    return int(found[2]) if found else 0
+
+
+def head(path: Path) -> bytes:
+    """Return a binlog's first event, which tells it from others of its name; nothing where it has none."""
+    try:
+        with untrusted.opened(path) as file:
+            return head_of(file)
+    except FileNotFoundError:
+        return b""
+
+
+def head_of(file: BinaryIO) -> bytes:
+    """Read :func:`head` from the beginning of an open file."""
+    data = bytearray(file.read(len(_MAGIC) + _HEADER.size))
+    if len(data) < len(_MAGIC) + _HEADER.size or not data.startswith(_MAGIC):
+        return b""
+    _, kind, _, size, _, _ = _HEADER.unpack_from(data, len(_MAGIC))
+    if kind != _FORMAT or not _HEADER.size < size < _CHUNK:
+        return b""
+    data += file.read(size - _HEADER.size)
+    data[_IN_USE] &= ~1
+    whole = len(data) == len(_MAGIC) + size
+    return bytes(data) if whole and (not _summed(data) or _sum(data[4:-4]) == data[-4:]) else b""
+
+
+def is_encrypted(path: Path) -> bool:
+    """Return whether only the server can read a binlog."""
+    with untrusted.opened(path) as file:
+        if head_of(file):
+            second = file.read(_HEADER.size)
+            # In a copy that the server has decrypted, this event is flagged as one to ignore.
+            return len(second) == _HEADER.size and second[4] == _ENCRYPTION and not second[17] & 0x80
+        return os.pread(file.fileno(), 4, 0) == b"\xfdbin"
+
+
+def stop_event(first: bytes, at: int, time: int) -> bytes:
+    """Return the event that closes a binlog of ``at`` bytes; ``first`` is its :func:`head`."""
+    size = _HEADER.size + 4 * _summed(first)
+    server = _HEADER.unpack_from(first, len(_MAGIC))[2]
+    event = _HEADER.pack(time, _STOP, server, size, (at + size) & 0xFFFFFFFF, 0)
+    return event + _sum(event) if _summed(first) else event
+
+
+def glance(path: Path) -> Scan:
+    """Return what :func:`scan` does; of a closed file only both ends are read."""
+    with untrusted.opened(path) as file:
+        first = head_of(file)
+        length = file.seek(0, os.SEEK_END)
+        file.seek(max(0, length - 512))
+        tail = file.read(512)
+    for at in range(len(tail) - _HEADER.size, -1, -1) if first else ():
+        time, kind, _, size, end, _ = _HEADER.unpack_from(tail, at)
+        if kind in (_STOP, _ROTATE) and (size, end) == (len(tail) - at, length & 0xFFFFFFFF):
+            return Scan(path, length, time, closed=True)
+    return scan(path)
+
+
+def scan(path: Path, *, resume: int = 0, since: int = 0, until: float = math.inf) -> Scan:
+    """Read a binlog, checking each event's checksum.
+
+    resume
+        An earlier scan's ``end``: what lies before is not read again.
+    since, until
+        Stop before the first transaction behind this offset that is of this time or later.
+    """
+    found = Scan(path)
+    with untrusted.opened(path) as file:
+        first = head_of(file)
+        if not first:
+            found.fault = "has no valid header"
+            return found
+        found.end = file.seek(max(resume, len(first)))
+        try:
+            for opening, last, time in _units(_events(file, _summed(first))):
+                if time >= until and last.end > since:
+                    found.stopped = True
+                    break
+                _take(found, opening)
+                found.end, found.time = last.end, max(found.time, time)
+        except _Damaged as damage:
+            found.fault = f"{damage} behind offset {found.end}"
+    return found
+
+
+def _take(found: Scan, event: _Event) -> None:
+    found.closed = event.kind in (_STOP, _ROTATE)
+    if event.kind == _GTID_LIST:
+        count = struct.unpack_from("<I", event.body)[0] & 0x0FFFFFFF
+        listed = struct.iter_unpack("<IIQ", event.body[4 : 4 + 16 * count])
+        found.before = {(domain, server): sequence for domain, server, sequence in listed}
+        found.after = dict(found.before)
+    elif event.kind == _GTID and found.after is not None:
+        sequence, domain = struct.unpack_from("<QI", event.body)
+        found.after[domain, event.server] = sequence
+
+
+def _units(events: Iterator[_Event]) -> Iterator[tuple[_Event, _Event, int]]:
+    """Yield first event, last event and commit time of each whole transaction, and of each event between."""
+    opening, several, time = None, False, 0
+    for event in events:
+        if event.kind == _INCIDENT:
+            raise _Damaged("says that the server lost events")
+        if event.kind == _GTID or event.kind in _MYSQL_GTIDS:
+            if opening:
+                raise _Damaged("has a transaction without an end")
+            # MariaDB flags a statement that stands alone; MySQL writes a BEGIN where more follow.
+            opening, several, time = event, event.kind == _GTID and not event.body[12] & 1, event.time
+            continue
+        if not opening:
+            yield event, event, event.time
+            continue
+        ends, took = event.kind in _COMMITS, 0
+        if event.kind in (_QUERY, _COMPRESSED_QUERY):
+            _, took, database, _, variables = struct.unpack_from("<IiBHH", event.body)
+            text = event.body[14 + variables + database :]
+            several |= text == b"BEGIN" or text.startswith(b"XA START")
+            ends = not several or text in (b"COMMIT", b"ROLLBACK")
+        time = max(time, event.time + max(0, took))
+        if ends:
+            yield opening, event, time
+            opening = None
+
+
+def _events(file: BinaryIO, summed: bool) -> Iterator[_Event]:
+    at, length = file.tell(), os.fstat(file.fileno()).st_size
+    while len(header := file.read(_HEADER.size)) == _HEADER.size:
+        time, kind, server, size, _, _ = _HEADER.unpack(header)
+        left = size - _HEADER.size - 4 * summed
+        if left < 0:
+            raise _Damaged("is damaged")
+        at += size
+        if at > length:
+            return
+        body = file.read(min(left, _CHUNK))
+        crc = zlib.crc32(body, zlib.crc32(header))
+        for done in range(_CHUNK, left, _CHUNK):
+            crc = zlib.crc32(file.read(min(left - done, _CHUNK)), crc)
+        if summed and file.read(4) != struct.pack("<I", crc):
+            raise _Damaged("has a wrong checksum")
+        yield _Event(time, kind, server, at, body)
+
+
+def _summed(first: bytes | bytearray) -> bool:
+    return first[-5] != 0
+
+
+def _sum(data: bytes | bytearray) -> bytes:
+    return struct.pack("<I", zlib.crc32(data))

@@ -1,0 +1,120 @@
+"""Following binlogs from a position on, as far as their contents prove that nothing is missing."""
+
+from __future__ import annotations
+
+import functools
+import math
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple
+
+from hadb_core.backup import binlog, share
+from hadb_core.backup.binlog import Position, Scan
+from hadb_core.backup.instance import Instance
+from hadb_core.backup.timelines import Leg
+
+
+class Segment(NamedTuple):
+    """Whole transactions of one binlog, from an offset to another."""
+
+    path: Path
+    start: int
+    end: int
+
+
+@dataclass
+class Stretch:
+    """How far a leg could be followed.
+
+    through
+        All commits before this time are in ``segments``.
+    hole
+        Why it ends before binlogs that are known to have been written.
+    """
+
+    end: Position
+    through: float = 0.0
+    hole: str = ""
+    segments: list[Segment] = field(default_factory=list)
+
+
+class Logs:
+    """The binlogs that a node can read: the archive, and those of the instance on its volume.
+
+    quick
+        Believe a closed binlog without reading it whole.
+    """
+
+    def __init__(self, catalog: share.Catalog, instance: Instance | None, quick: bool = False) -> None:
+        self._catalog, self._instance = catalog, instance
+        self._glance = functools.cache(binlog.glance) if quick else None
+
+    def follow(self, leg: Leg, until: float = math.inf, *, sealed: bool = True) -> Stretch:
+        """Follow a leg to its end, or to the first transaction of a time or later.
+
+        sealed
+            The archiver has closed the copies of binlogs that a crash left open. That of format 1 did not.
+        """
+        own = self._instance.logs if self._instance and self._instance.timeline.name == leg.timeline else []
+        own = [path for path in own if path.exists() and not binlog.is_encrypted(path)]
+        copies: dict[int, list[Path]] = defaultdict(list)
+        for path in (*self._catalog.logs(leg.timeline), *own):
+            copies[binlog.number(path.name)].append(path)
+        archived = self._catalog.archived.get(leg.timeline, share.Archived())
+        goal = leg.stop or max(archived.position, Position(max(copies, default=0), 0))
+        found, previous = Stretch(leg.start), None
+        for number in range(leg.start.number, goal.number + 1) if leg.stop != leg.start else ():
+            start = leg.start.offset if number == leg.start.number else 0
+            log = _best(
+                copies[number], self._glance or functools.partial(binlog.scan, since=start, until=until)
+            )
+            if not log:
+                found.hole = f"binlog {number} of {leg.timeline} is missing"
+                return found
+            if previous and (hole := _between(previous, log, previous.path in own or not sealed)):
+                found.hole = hole
+                return found
+            end = min(log.end, goal.offset) if leg.stop and number == goal.number else log.end
+            if end > start:
+                found.segments.append(Segment(log.path, start, end))
+                found.end, found.through = Position(number, end), max(found.through, log.time)
+            if log.stopped:
+                found.through = until
+                return found
+            if found.end >= archived.position:
+                found.through = max(found.through, archived.through)
+            previous = log
+        if previous and (found.end < goal or (previous.fault and not leg.stop)):
+            found.hole = f"{previous.path} {previous.fault or f'ends at offset {previous.end}, too early'}"
+        elif own and self._instance and binlog.number(own[-1].name) == goal.number:
+            found.through = max(found.through, self._instance.at)
+        return found
+
+
+def _best(copies: Iterable[Path], read: Callable[[Path], Scan]) -> Scan | None:
+    """Return the copy that has most of a binlog; of two alike the later, which is the server's own."""
+    best = None
+    for path in copies:
+        try:
+            log = read(path)
+        except OSError as error:
+            log = Scan(path, fault=f"cannot be read: {error.strerror}")
+        if log.closed or log.stopped:
+            return log
+        if not best or log.end >= best.end:
+            best = log
+    return best
+
+
+def _between(previous: Scan, log: Scan, is_whole: bool) -> str:
+    """Return why a binlog does not go on where the one before ends, ``""`` where it does."""
+    if previous.after is not None and log.before is not None:
+        if previous.after == log.before:
+            return ""
+    elif previous.closed or (is_whole and not previous.fault):
+        return ""
+    if previous.closed:
+        return f"the GTIDs of {log.path} do not follow those of {previous.path.name}"
+    return f"{previous.path} {previous.fault or f'ends at offset {previous.end}, too early'}"

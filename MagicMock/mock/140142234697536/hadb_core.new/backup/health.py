@@ -1,0 +1,77 @@
+"""Whether the database could be restored: one verdict for status, beacon and metrics. Pure."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hadb_core.backup.timelines import told
+from hadb_core.findings import Finding, finding
+
+LAG = 30  # s
+OVERDUE = 36 * 3600  # s: a day, and half of one for a backup that takes its time
+UNLOGGED = finding(
+    "binlog-off",
+    "the server writes no binary log yet",
+    "`salt-run hadb.pending apply=True`, or `hadb:backup:log: false`",
+)
+_BACKUP = "`salt-run hadb.backup`"
+
+
+@dataclass
+class Health:
+    """What the active node has measured.
+
+    through, error
+        When the archive last had everything, and why it has not since. Without an error the share hangs.
+    made, failure
+        When the newest backup was made (0: there is none; ``None``: not known yet), and why the last one failed.
+    hole
+        Why binlogs do not lead from a backup to the present.
+    unlogged
+        Binlogs are to be archived, and the server writes none.
+    """
+
+    through: float
+    error: str = ""
+    made: float | None = None
+    failure: str = ""
+    hole: str = ""
+    unlogged: bool = False
+
+
+def verdict(health: Health, directory: str, now: float) -> Finding | None:
+    """Return the gravest fault."""
+    if now - health.through > LAG:
+        why = health.error or "it hangs, or is too slow"
+        found = f"nothing is archived to {directory} since {told(health.through)}: {why}"
+        return finding(
+            "archive-lag", found, f"`df {directory}` and `journalctl -u hadb-log` on the active node"
+        )
+    if health.failure:
+        return finding(
+            "backup-failed", f"the last backup failed: {health.failure}", f"fix that, then {_BACKUP}"
+        )
+    if health.unlogged:
+        return UNLOGGED
+    if health.made == 0:
+        return finding("backup-missing", f"there is no backup yet in {directory}", _BACKUP)
+    if health.made and now - health.made > OVERDUE:
+        found = f"the newest backup is {(now - health.made) // 3600:.0f} hours old"
+        return finding("backup-late", found, "`systemctl status hadb-backup.timer` on the active node")
+    if health.hole:
+        found = f"point-in-time recovery does not reach the present: {health.hole}"
+        return finding("archive-hole", found, _BACKUP)
+    return None
+
+
+def gauges(health: Health, now: float) -> dict[str, tuple[float | None, str]]:
+    """Return the same for node-exporter."""
+    return {
+        "backup_ok": (
+            verdict(health, "", now) is None,
+            "Whether hadb-status finds nothing wrong with backups.",
+        ),
+        "backup_failed": (bool(health.failure), "Whether the last backup failed."),
+        "backup_timestamp_seconds": (health.made or None, "When the newest verified backup was made."),
+        "archive_timestamp_seconds": (health.through, "When the binlog archive last had every commit."),
+    }

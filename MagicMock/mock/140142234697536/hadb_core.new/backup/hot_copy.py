@@ -1,0 +1,210 @@
+"""A copy of the running instance, by its own server's means: mariadb-backup, or MySQL's plugin ``clone``.
+
+mariadb-backup holds the server's locks and the volume's files, so it never touches the share: it streams to a
+second process that does. Where the share hangs it can always be killed, and its locks go with it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import select
+import shutil
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO, Any
+
+from hadb_core import files
+from hadb_core.backup import progress, trial
+from hadb_core.database import db_server, db_sql
+from hadb_core.effects import db_client
+from hadb_core.errors import HadbError, NotReady, Unreadable
+from hadb_core.process import RunAll, run
+
+BLOCKED = 7  # s that a client may wait for the backup's lock
+STALLED = 60  # s that the share may take nothing
+_SLOWEST = 10 << 20  # bytes a second while clients are busy
+_PATIENCE = 1800  # s; a larger database is copied faster than that
+_BUSY = 10  # statements a second; the cluster's monitors make far fewer
+_LOOK = 0.5  # s
+_PIPE = 1 << 20
+_SUCCESS = "completed OK!"  # what the tool says at its end, beside exit code 0
+# Where it says up to where a copy has everything; the first name is that of MariaDB 10.
+_POSITION = ("xtrabackup_binlog_info", "mariadb_backup_binlog_info")
+_CLIENTS = (
+    b"SELECT COUNT(*), (SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS"
+    b" WHERE VARIABLE_NAME = 'QUESTIONS') FROM information_schema.PROCESSLIST"
+    b" WHERE STATE = 'Waiting for backup lock' AND COALESCE(INFO, '') NOT LIKE 'BACKUP %';\n"
+)
+_CLONE = (
+    "SELECT JSON_OBJECT('plugins', COUNT(*)) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone';\n"
+)
+_INSTALL = "INSTALL PLUGIN clone SONAME 'mysql_clone.so';\n"
+# Known once a server has started from the copy.
+_CLONED = (
+    "SELECT JSON_OBJECT('file', BINLOG_FILE, 'position', BINLOG_POSITION)"
+    " FROM performance_schema.clone_status;\n"
+)
+
+
+def stream(config: str, socket: str, target: Path, size: int, tell: progress.Tell) -> None:
+    """Copy a MariaDB instance of about ``size`` bytes into a new directory, slowly while clients are busy."""
+    try:
+        _stream(
+            config, socket, target, max(_SLOWEST, size / _PATIENCE), progress.Meter(tell, "Copying", size)
+        )
+    except HadbError as error:
+        if "Was only able to copy log" not in str(error):
+            raise
+        tell("The server has overwritten its redo log meanwhile: copying again, at full speed")
+        shutil.rmtree(target)
+        _stream(config, socket, target, float("inf"), progress.Meter(tell, "Copying", size))
+
+
+def clone(run_all: RunAll, socket: str, target: Path) -> None:
+    """Let MySQL write its copy. It insists on making the directory, so it gets one of its own to make it in."""
+    there = Path(db_client.datadir(run_all, socket)).stat()
+    # The server has to pass; each backup in there stays closed to it.
+    target.parent.chmod(target.parent.stat().st_mode | 0o001)
+    if not db_client.query(run_all, _CLONE, socket)[0]["plugins"]:
+        db_client.execute(run_all, _INSTALL, socket)
+    with files.scratch(f"{target}.server") as nest:
+        os.chown(nest, there.st_uid, there.st_gid)
+        copy = nest / "copy"
+        db_client.execute(
+            run_all, f"CLONE LOCAL DATA DIRECTORY = {db_sql.text(str(copy))};\n", socket, timeout=None
+        )
+        # Taken back first, so that the server's account cannot put a link in the copy's place any more.
+        os.chown(nest, 0, 0)
+        nest.chmod(0o700)
+        if copy.is_symlink():
+            raise HadbError(f"the server has left a link in the place of its copy, {copy}")
+        run(run_all, ["chown", "--recursive", "root:root", str(copy)], timeout=None)
+        copy.chmod(0o700)
+        copy.rename(target)
+
+
+def prepare(run_all: RunAll, target: Path) -> None:
+    """Make MariaDB's copy consistent."""
+    said = run(run_all, [_tool(), "--prepare", f"--target-dir={target}"], timeout=None).err
+    if _SUCCESS not in said:
+        raise Unreadable(_tool(), f"it did not say {_SUCCESS!r}", said.strip()[-200:])
+
+
+def position(run_all: RunAll, flavour: str, copy: Path) -> dict[str, Any]:
+    """Return from where on the binlog has what a copy lacks, while the trial server runs from that.
+
+    Nothing where the server wrote no binlog.
+    """
+    if flavour == "mysql":
+        (found,) = db_client.query(run_all, _CLONED, trial.SOCKET)
+        return found if found["file"] else {}
+    words = next(filter(None, (files.read(copy / name) for name in _POSITION)), "").split()
+    return {"file": words[0], "position": int(words[1])} if len(words) > 1 else {}
+
+
+class _Guard(threading.Thread):
+    """Watches the server's clients, and kills the tool when they wait for it too long; ``why`` then says so."""
+
+    def __init__(self, client: subprocess.Popen[bytes], tool: subprocess.Popen[bytes]) -> None:
+        super().__init__(daemon=True)
+        self.go_slow, self.why = False, ""
+        self._client, self._tool = client, tool
+
+    def run(self) -> None:
+        assert self._client.stdin and self._client.stdout
+        free = time.monotonic()
+        counts: list[int] = []
+        while not self.why and self._tool.poll() is None:
+            try:
+                self._client.stdin.write(_CLIENTS)
+                waiting, questions = map(int, self._client.stdout.readline().split())
+            except (OSError, ValueError):
+                self.why = "the server has ended, or does not answer"
+                break
+            # Twice in a row: the tool itself asks a few dozen things when it begins.
+            counts = [*counts[-2:], questions]
+            busy = len(counts) == 3 and min(counts[1] - counts[0], counts[2] - counts[1]) > _BUSY * _LOOK
+            self.go_slow = busy and not waiting
+            free = free if waiting else time.monotonic()
+            if time.monotonic() - free > BLOCKED:
+                self.why = f"clients have waited {BLOCKED} s for its lock, as when the share hangs or is slow"
+            else:
+                time.sleep(_LOOK)
+        self._tool.kill()
+
+
+def _stream(config: str, socket: str, target: Path, pace: float, meter: progress.Meter) -> None:
+    options = [
+        f"--defaults-file={config}",
+        "--backup",
+        "--user=root",
+        f"--socket={socket}",
+        "--stream=xbstream",
+    ]
+    target.mkdir(mode=0o700)
+    with (
+        tempfile.TemporaryFile() as said,
+        tempfile.TemporaryFile() as complaint,
+        files.scratch(trial.DIRECTORY) as scratch,
+        _process([db_client.which(("mbstream",)), "-x", "-C", str(target)], complaint) as writer,
+        _process([*db_server.local_client(db_client.program(), socket), "--unbuffered"], said) as client,
+        _process([_tool(), *options, f"--target-dir={scratch}"], said) as tool,
+    ):
+        assert tool.stdout and writer.stdin
+        guard = _Guard(client, tool)
+        guard.start()
+        with contextlib.suppress(BrokenPipeError):
+            _pump(tool.stdout.fileno(), writer.stdin.fileno(), guard, pace, meter)
+            if tool.wait() or _SUCCESS not in _end(said):
+                raise HadbError(f"mariadb-backup was given up: {guard.why}" if guard.why else _end(said))
+        writer.stdin.close()
+        if writer.wait():
+            raise HadbError(f"cannot write to {target.parent}: {_end(complaint)}")
+
+
+def _pump(source: int, sink: int, guard: _Guard, pace: float, meter: progress.Meter) -> None:
+    for pipe in (source, sink):
+        fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE)
+    taken = time.monotonic()
+    while not guard.why:
+        if select.select([], [sink], [], _LOOK)[1]:
+            if not (count := os.splice(source, sink, _PIPE)):
+                return
+            meter.add(count)
+            if guard.go_slow:
+                time.sleep(count / pace)
+            taken = time.monotonic()
+        elif time.monotonic() - taken > STALLED:
+            guard.why = f"the share has taken nothing for {STALLED} s"
+    raise HadbError(f"mariadb-backup was given up: {guard.why}")
+
+
+@contextlib.contextmanager
+def _process(argv: list[str], errors: IO[bytes]) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a program that ends with this block, and with this process. One that a share holds is not awaited."""
+    bound = ["setpriv", "--pdeathsig", "KILL", *argv]
+    process = subprocess.Popen(bound, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
+    try:
+        yield process
+    finally:
+        process.kill()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(1)
+
+
+def _end(said: IO[bytes]) -> str:
+    size = os.fstat(said.fileno()).st_size
+    return os.pread(said.fileno(), 2000, max(0, size - 2000)).decode(errors="replace").strip()
+
+
+def _tool() -> str:
+    program = db_client.which(("mariadb-backup", "mariabackup"))
+    if not program:
+        raise NotReady("mariadb-backup is not installed on this node", "`state.apply hadb.package`")
+    return program

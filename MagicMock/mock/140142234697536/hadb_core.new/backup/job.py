@@ -1,0 +1,45 @@
+"""One backup, from its turn to retention. ``hadb-backup.service`` runs this file, without Salt."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Any
+
+from hadb_core.backup import attempts, instance, making, progress, settings, trial
+from hadb_core.effects import db_client, turn
+from hadb_core.errors import HadbError
+from hadb_core.process import RunAll, directly
+
+_VERSION = "SELECT JSON_OBJECT('version', VERSION());\n"
+
+
+def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> dict[str, Any]:
+    """Back up the server at the site's socket, and return the result of ``dbbackup.make``."""
+    volume = instance.running(run_all, site.socket)
+    turn.take(Path(settings.LOCK), within=0)
+    with attempts.recorded(volume.datadir):
+        trial.discard()
+        server = db_client.query(run_all, _VERSION, site.socket)[0]["version"]
+        made = making.make(run_all, site, volume, site.config, server, tell)
+        removed = making.expire(site, volume.filesystem, max(1, site.keep))
+    return {"name": made["name"], "bytes": made["bytes"], "seconds": made["seconds"], "removed": removed}
+
+
+def main() -> None:
+    """Back up the database if it runs on this node."""
+    site = settings.read()
+    if not site.server():
+        print("skipped: the database does not run on this node")
+        return
+    try:
+        made = back_up(directly, site, print)
+    except (HadbError, OSError) as error:
+        sys.exit(str(error))
+    print(f"{made['name']} is verified: {made['bytes'] >> 20} MiB in {made['seconds']} s")
+    for name in made["removed"]:
+        print(f"{name} has expired and is removed")
+
+
+if __name__ == "__main__":
+    main()

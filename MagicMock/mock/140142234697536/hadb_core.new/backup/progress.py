@@ -1,0 +1,32 @@
+"""Telling the operator how far a long step is."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from hadb_core.resources import PROGRESS
+
+Tell = Callable[[str], object]
+_EVERY = 5  # s
+
+
+def teller(functions: Mapping[str, Any], wanted: bool) -> Tell:
+    """Return what sends a line to the runner that waits on the master; ``functions`` is ``__salt__``."""
+    return lambda line: wanted and functions["event.fire_master"]({"line": line}, PROGRESS)
+
+
+class Meter:
+    """Counts the bytes of one step, and tells every few seconds."""
+
+    def __init__(self, tell: Tell, step: str, total: int) -> None:
+        self._tell, self._step, self._total = tell, step, total
+        self._done, self._due = 0, time.monotonic() + _EVERY
+
+    def add(self, count: int) -> None:
+        """Count bytes."""
+        self._done += count
+        if time.monotonic() >= self._due:
+            self._tell(f"{self._step}: {self._done >> 20} of {max(self._done, self._total) >> 20} MiB")
+            self._due = time.monotonic() + _EVERY

@@ -1,0 +1,239 @@
+"""Which backup and which binlogs give the database as its clients saw it at a moment, or why none do."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+from hadb_core.backup import continuity, instance, manifest, settings, share, timelines
+from hadb_core.backup.binlog import Position
+from hadb_core.backup.instance import Instance, Volume
+from hadb_core.backup.settings import Settings
+from hadb_core.backup.timelines import Backup, Timeline, told
+from hadb_core.errors import Refused
+from hadb_core.process import RunAll
+
+LATEST = math.inf
+"""As a moment: all that was written."""
+_LIST = "`salt-run hadb.backup test=True` lists what can be restored"
+
+
+class Route(NamedTuple):
+    """A backup, the binlogs to replay on it, and where and when they end. ``hole``: why not later."""
+
+    backup: Backup
+    segments: list[continuity.Segment]
+    timeline: str
+    end: Position | None
+    through: float
+    hole: str = ""
+
+
+class Window(NamedTuple):
+    """From when to when a point-in-time recovery is possible, and why not for longer."""
+
+    start: float
+    end: float
+    hole: str
+
+    @property
+    def line(self) -> str:
+        """The same for people, in whole seconds."""
+        end = f"{told(self.end)}; then {self.hole}" if self.hole else told(self.end)
+        return f"from {told(min(math.ceil(self.start), self.end))} to {end}"
+
+
+class Recovery:
+    """What a cluster can restore.
+
+    volume, here
+        Its data directory, and the instance in it unless that is lost.
+    """
+
+    def __init__(self, catalog: share.Catalog, site: Settings, volume: Volume, here: Instance | None) -> None:
+        self.catalog, self.instance = catalog, here
+        self.site, self.volume, self._filesystem = site, volume, volume.filesystem
+        self.history = {**catalog.history, **(here.history if here else {})}
+        self.skipped = dict(catalog.unreadable)
+
+    def choose(self, name: str, until: float | None, accept: Callable[[Route], object]) -> Route:
+        """Return the route to a moment; without one, that of a backup alone.
+
+        name
+            Of the backup to begin with; default: the newest that leads there.
+        accept
+            Tries a route. Where it raises ``manifest.Damaged``, an older backup may lead to the same moment.
+
+        Raises Refused where there is none.
+        """
+        if name and name not in self.catalog.backups:
+            why = f": {self.skipped[name]}" if name in self.skipped else ""
+            raise Refused(f"{self.catalog.directory} has no usable backup {name}{why}", _LIST)
+        routes = self._to(until, name) if until else iter([self._alone(name)])
+        for route in routes:
+            try:
+                accept(route)
+                return route
+            except manifest.Damaged as damage:
+                self.skipped[route.backup.name] = str(damage)
+        raise Refused(f"the backup is damaged{self._skipped()}", f"name another one; {_LIST}")
+
+    def summary(self) -> dict[str, Any]:
+        """Return what ``dbbackup.catalog`` does."""
+        origin = ""
+        with contextlib.suppress(Refused):
+            origin = self.origin()
+        volumes = {one.filesystem for one in self.history.values()}
+        present = {one.name for volume in volumes for one in self.current(volume)}
+        backups, rows = {}, {}
+        for name, one in self.catalog.backups.items():
+            size, server = f"{one.about['bytes'] >> 20} MiB", one.about["server"]
+            earlier = "" if name in present else "; of an earlier timeline"
+            backups[name] = f"{size} of {one.origin}, {server}{earlier}"
+            rows[name] = [size, server, f"{one.origin}{earlier}"]
+        windows = {volume: [list(one) for one in self.windows(volume)] for volume in volumes}
+        return {
+            "backups": backups,
+            "rows": rows,
+            "skipped": self.skipped,
+            "origin": origin,
+            "windows": windows,
+        }
+
+    def current(self, filesystem: str) -> list[Backup]:
+        """Return the backups of a volume's present history, the newest first; none that a restore abandoned."""
+        for timeline in timelines.seen(self.history, filesystem, LATEST):
+            found = [
+                one
+                for one in self.catalog.backups.values()
+                if one.timeline == timeline.name or timelines.legs(self.history, one, timeline)
+            ]
+            if found or timeline.parent:
+                return sorted(found, key=lambda one: one.copied, reverse=True)
+        return []
+
+    def windows(self, filesystem: str) -> list[Window]:
+        """Return the times that a volume's database can be restored to, the earliest first."""
+        logs, found, ended = continuity.Logs(self.catalog, self.instance, quick=True), [], LATEST
+        for timeline in timelines.seen(self.history, filesystem, LATEST):
+            for backup in timelines.bases(self.history, self.catalog.backups.values(), timeline, ended):
+                route = self._route(logs, backup, timeline, LATEST)
+                if route.timeline == timeline.name:
+                    found.append(
+                        Window(max(backup.copied, timeline.began), min(route.through, ended), route.hole)
+                    )
+            ended = timeline.began
+        joined: list[Window] = []
+        for window in sorted(found):
+            if not joined or window.start > joined[-1].end:
+                joined.append(window)
+            elif window.end >= joined[-1].end:
+                joined[-1] = window._replace(start=joined[-1].start)
+        return joined
+
+    def hole(self, timeline: Timeline) -> str:
+        """Return why the end of a timeline cannot be reached, ``""`` where it can."""
+        logs = continuity.Logs(self.catalog, self.instance, quick=True)
+        for backup in timelines.bases(self.history, self.catalog.backups.values(), timeline, LATEST):
+            return self._route(logs, backup, timeline, LATEST).hole
+        return "no backup was made since the binlog was reset"
+
+    def origin(self, moment: float = LATEST) -> str:
+        """Return the volume whose backups are meant where none is named.
+
+        That is this cluster's, or the one that it had before it was rebuilt. Raises Refused where that is open.
+        """
+        lines = timelines.seen(self.history, self._filesystem, moment)
+        if any(one.parent for one in lines):
+            return self._filesystem
+        made = [one for one in self.catalog.backups.values() if one.copied <= moment]
+        newest = {one.filesystem: one for one in made if self._may_be_ours(one)}
+        for one in self.history.values():
+            before = timelines.by_name(one.parent).filesystem
+            if one.parent and one.began <= moment and before != one.filesystem and one.filesystem in newest:
+                newest.pop(before, None)
+        if len(newest) == 1:
+            return next(iter(newest))
+        others = newest or {one.filesystem: one for one in made}
+        listed = " or ".join(f"{one.name} ({one.origin})" for one in others.values())
+        when = "" if moment == LATEST else f" that was complete by {told(moment)}"
+        what = "backups of several volumes" if newest else f"no backup of this cluster{when}"
+        remedy = f"name the backup that you mean, such as {listed}" if others else _LIST
+        raise Refused(f"{self.catalog.directory} has {what}{self._skipped()}", remedy)
+
+    def _may_be_ours(self, backup: Backup) -> bool:
+        same_name = backup.about.get("cluster", "") in ("", self.site.cluster)
+        return backup.filesystem == self._filesystem or (
+            same_name and backup.about["node"] in self.site.nodes
+        )
+
+    def _alone(self, name: str) -> Route:
+        found = [self.catalog.backups[name]] if name else self.current(self.origin())
+        if not found:
+            raise Refused(
+                f"no backup is of the database's present history{self._skipped()}", f"name one; {_LIST}"
+            )
+        return Route(found[0], [], found[0].timeline, found[0].position, found[0].copied)
+
+    def _to(self, until: float, name: str) -> Iterator[Route]:
+        backups = [self.catalog.backups[name]] if name else list(self.catalog.backups.values())
+        filesystem = self._origin_of(backups[0], until) if name else self.origin(until)
+        target = next(iter(timelines.seen(self.history, filesystem, until)), None)
+        bases = timelines.bases(self.history, backups, target, until) if target else []
+        when = "the latest commit" if until == LATEST else told(until)
+        if not target or not bases:
+            ends = [one.end for one in self.windows(filesystem) if one.end <= until]
+            raise Refused(
+                f"no binlogs lead from {f'backup {name}' if name else 'any backup'} to {when}{self._skipped()}",
+                _instead(ends[-1]) if ends else _LIST,
+            )
+        logs = continuity.Logs(self.catalog, self.instance)
+        for backup in bases:
+            route = self._route(logs, backup, target, until)
+            is_all = not route.hole and (until == LATEST or self.is_live(route))
+            if not is_all and (route.through < until or route.timeline != target.name):
+                raise Refused(
+                    f"{when} cannot be reached: {route.hole or 'the binlog archive ends before'}{self._skipped()}",
+                    _instead(route.through)
+                    if int(route.through) >= backup.copied
+                    else f"leave `until` out, which restores backup {backup.name} alone",
+                )
+            yield route
+
+    def is_live(self, route: Route) -> bool:
+        """Return whether a route ends with the last commit of the instance on the volume."""
+        here = self.instance
+        return bool(here and route.timeline == here.timeline.name and route.through >= here.at)
+
+    def _origin_of(self, backup: Backup, moment: float) -> str:
+        """Return whose history goes on from a named backup: this cluster's, if it descends from it."""
+        ours = timelines.seen(self.history, self._filesystem, moment)
+        return (
+            self._filesystem if ours and timelines.legs(self.history, backup, ours[0]) else backup.filesystem
+        )
+
+    def _route(self, logs: continuity.Logs, backup: Backup, target: Timeline, until: float) -> Route:
+        route = Route(backup, [], backup.timeline, backup.position, backup.copied)
+        for leg in timelines.legs(self.history, backup, target):
+            got = logs.follow(leg, LATEST if leg.stop else until, sealed="format" in backup.about)
+            began = self.history.get(leg.timeline, target).began
+            through = max(got.through, backup.copied, began)
+            route = Route(backup, route.segments + got.segments, leg.timeline, got.end, through, got.hole)
+            if got.hole:
+                break
+        return route
+
+    def _skipped(self) -> str:
+        return "".join(f"; {name} is skipped: {why}" for name, why in self.skipped.items())
+
+
+def of(run_all: RunAll, directory: str, datadir: str, *, note: bool) -> Recovery:
+    """Read a backup directory and a data directory; ``note`` as for ``instance.look``."""
+    catalog, volume = share.catalog(directory), instance.stopped(run_all, datadir)
+    return Recovery(catalog, settings.read(), volume, instance.look(volume, catalog, note=note))
+
+
+def _instead(moment: float) -> str:
+    return f"the latest recovery point is until='{told(moment)}'"

@@ -1,0 +1,52 @@
+"""What the pillar says about backups, as the node keeps it: timer and archiver work without a Salt master."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple
+
+from hadb_core import files, notices
+from hadb_core.effects import places
+
+PATH = notices.OF_BACKUP
+SOCKET = "/run/mysqld/mysqld.sock"
+CONFIG = "/etc/hadb/my.cnf"
+LOCK = "/run/hadb-backup.lock"  # one backup or restore at a time
+
+
+class Settings(NamedTuple):
+    """Without ``directory`` the site has no backups."""
+
+    directory: str = ""
+    cluster: str = ""
+    nodes: tuple[str, ...] = ()
+    keep_days: int = 0
+    log: bool = True
+    socket: str = SOCKET
+    keep: int = 7
+    config: str = CONFIG
+    datadir: str = ""
+
+    def server(self) -> int:
+        """Return what tells the cluster's server on this node from an earlier one; 0 where there is none.
+
+        A server that somebody has started on the passive node has the same socket, but not the volume.
+        """
+        started = places.socket_made(self.socket)
+        return started if started and (not self.datadir or places.is_on_volume(Path(self.datadir))) else 0
+
+
+def read() -> Settings:
+    """Return the node's settings."""
+    said = dict(line.partition("=")[::2] for line in (files.read(PATH) or "").splitlines())
+    return Settings(
+        said.get("directory", ""),
+        said.get("cluster", ""),
+        tuple(said.get("nodes", "").split()),
+        int(said.get("keep_days", 0)),
+        said.get("log") != "False",
+        said.get("socket", SOCKET),
+        int(said.get("keep", 7)),
+        said.get("config", CONFIG),
+        said.get("datadir", ""),
+    )

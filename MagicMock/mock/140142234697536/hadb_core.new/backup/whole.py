@@ -1,0 +1,165 @@
+"""Restoring the whole database: staged beside the live data, exchanged with it, and exchanged back on failure."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+from hadb_core import files
+from hadb_core.backup import (
+    archive,
+    binlog,
+    continuity,
+    exchange,
+    instance,
+    progress,
+    share,
+    staging,
+    timelines,
+    trial,
+)
+from hadb_core.backup.instance import Instance
+from hadb_core.backup.recovery import LATEST, Recovery, Route
+from hadb_core.backup.timelines import Timeline
+from hadb_core.database import db_datadir, db_facts
+from hadb_core.errors import HadbError, Refused
+from hadb_core.process import RunAll, run
+
+UNDO = "`salt-run hadb.restore undo=True`"
+
+
+class Restore:
+    """One restore on the node that has the volume; ``warnings`` says what failed without failing it."""
+
+    def __init__(self, run_all: RunAll, able: Recovery, server: exchange.Server, tell: progress.Tell) -> None:
+        self._run_all, self._able, self._server, self._tell = run_all, able, server, tell
+        self._volume = able.instance.volume if able.instance else able.volume
+        self._directory = able.catalog.directory
+        self._draft = Path(db_datadir.partial_of(str(able.volume.datadir)))
+        self.warnings: list[str] = []
+
+    def refuse_full(self, route: Route, config: str) -> None:
+        """Raise Refused where backup, redo log and what the binlogs add do not fit beside the live data."""
+        needed = route.backup.about["bytes"] + staging.redo_size(config, self._volume.datadir)
+        # Most of a busy day's binlogs changes rows in place; the replay itself stops before the volume is full.
+        needed += min(sum(one.end - one.start for one in route.segments), route.backup.about["bytes"])
+        share.refuse_full(self._draft.parent, needed - sum(files.sizes(self._draft)), staging.GROW)
+
+    @contextlib.contextmanager
+    def staged(self, route: Route, config: str) -> Iterator[None]:
+        """Have the trial server run from a copy that has come to the end of a route."""
+        backup = self._directory / route.backup.name
+        self._tell(f"Restoring backup {backup.name} ({route.backup.origin}) beside the live data")
+        with (
+            files.scratch(self._draft),
+            staging.opened(self._run_all, backup, self._draft, config, self._tell, full_size=True),
+        ):
+            staging.replay(route.segments, self._draft, self._tell)
+            yield
+
+    def finish(self, route: Route, until: float | None, user: str) -> dict[str, Any]:
+        """Put the staged copy in the place of the live data; return ``old``, ``downtime`` and ``through``."""
+        follows = until is not None and until > route.through and self._able.is_live(route)
+        about = route.backup.about
+
+        def complete() -> Timeline:
+            nonlocal route
+            route = self._caught_up(route, until or LATEST) if follows else route
+            trial.end(self._run_all)
+            if db_facts.flavour(about["server"]) == "mariadb":
+                made = about.get("system_tables", about["server"])
+                files.replace(self._draft / db_facts.upgrade_file(made), made)
+            run(self._run_all, ["chown", "--recursive", f"{user}:", str(self._draft)], timeout=None)
+            run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
+            return Timeline("", parent=route.timeline, fork=route.end, backup=route.backup.name)
+
+        # Only what clients commit in the last moment is left for the downtime.
+        route = self._caught_up(route, until or LATEST) if follows else route
+        run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
+        early = None if follows else complete()
+        try:
+            done = self._exchange(self._volume._replace(datadir=self._draft), lambda: early or complete())
+        except exchange.NoStart as error:
+            raise HadbError(f"{error}. {self._rolled_back()}") from None
+        return {**done, "through": route.through}
+
+    def put_aside(self) -> Instance:
+        """Return the instance that the last restore has replaced. Raises Refused where it is gone."""
+        datadir, here = self._volume.datadir, self._look()
+        stamp = timelines.NAME.sub(r"\2", here.timeline.name) if here and here.timeline.parent else "*"
+        for path in sorted(datadir.parent.glob(f"{datadir.name}.before-{stamp}"))[-1:]:
+            if found := instance.look(self._volume._replace(datadir=path), share.Catalog(Path()), note=False):
+                return found
+        raise Refused(
+            f"{datadir}.before-{stamp} holds no database", "restore a backup: `salt-run hadb.restore`"
+        )
+
+    def undo(self, before: Instance) -> dict[str, Any]:
+        """Put what :meth:`put_aside` has found back in place; return ``old`` and ``downtime``."""
+        own = [path for path in before.logs if path.is_relative_to(before.volume.datadir)]
+        end = binlog.Position(binlog.number(own[-1].name), binlog.glance(own[-1]).end) if own else None
+        datadir, here = self._volume.datadir, self._look()
+        done = self._exchange(before.volume, lambda: Timeline("", parent=before.timeline.name, fork=end))
+        # A restore that failed has not come to archive its last binlogs.
+        self._archive(_moved(before, datadir, here.timeline.began if here else before.at))
+        return done
+
+    def _rolled_back(self) -> str:
+        here = self._look()
+        if here and self._able.instance and here.inode == self._able.instance.inode:
+            return "Its data is unchanged"
+        if not self._able.instance:
+            return "There is no old data to go back to"
+        with contextlib.suppress(HadbError, OSError):
+            self._server.settle()
+            return (
+                f"The old data is serving again; the restored data is in {self.undo(self.put_aside())['old']}"
+            )
+        return f"What to do: {UNDO} brings the old data back"
+
+    def _exchange(self, new: instance.Volume, ready: Callable[[], Timeline]) -> dict[str, Any]:
+        """Stop, exchange, start. The share is not used in between: it may hang."""
+        self._tell("Stopping the database to exchange its data")
+        datadir = self._volume.datadir
+        with self._server.stopped():
+            fork, last = ready(), self._look()
+            history = {**self._able.history, **(last.history if last else {})}
+            old, timeline = exchange.put_in_place(new, datadir, fork, history)
+        if last:
+            self._archive(_moved(last, old, timeline.began))
+        self._archive(self._look())
+        return {"old": str(old), "downtime": self._server.downtime}
+
+    def _caught_up(self, route: Route, until: float) -> Route:
+        """Replay what clients have committed since a route was found."""
+        here = self._look()
+        if not here or here.timeline.name != route.timeline or not route.end:
+            raise HadbError("the database has moved, or its binlog was reset; nothing was restored")
+        nowhere = share.Catalog(self._draft / "no archive")
+        more = continuity.Logs(nowhere, here).follow(timelines.Leg(route.timeline, route.end, None), until)
+        if more.hole:
+            raise Refused(f"the last commits cannot be replayed: {more.hole}", "restore again")
+        staging.replay(more.segments, self._draft, self._tell)
+        return route._replace(end=more.end, through=more.through)
+
+    def _archive(self, what: Instance | None) -> None:
+        site = self._able.site
+        try:
+            if what:
+                known = share.catalog(self._directory)
+                archiver = archive.Archiver(self._run_all, known.directory, site.socket)
+                archiver.catch_up(what if site.log else what._replace(logs=[]))
+        except (HadbError, OSError) as error:
+            self.warnings.append(f"the last binlogs are not archived: {error}")
+
+    def _look(self) -> Instance | None:
+        return instance.look(self._volume, self._able.catalog, note=False)
+
+
+def _moved(what: Instance, to: Path, ended: float) -> Instance:
+    """Return an instance whose timeline has ended, and whose directory has another name."""
+    was = what.volume.datadir
+    logs = [to / path.relative_to(was) if path.is_relative_to(was) else path for path in what.logs]
+    return what._replace(volume=what.volume._replace(datadir=to), logs=logs, at=ended)

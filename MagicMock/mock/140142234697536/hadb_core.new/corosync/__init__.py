@@ -1,0 +1,1 @@
+"""Corosync: its configuration, its key, its membership."""

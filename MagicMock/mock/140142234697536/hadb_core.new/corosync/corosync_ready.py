@@ -1,0 +1,48 @@
+"""What would keep the two Corosyncs from finding each other again: links that are down, files that wait."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from hadb_core.corosync.corosync_plan import RESTART
+
+
+def interfaces(heartbeat: Mapping[str, Any]) -> list[str]:
+    """Return the interface of each link, in the order of the links; a bond is one link.
+
+    heartbeat
+        ``hadb:heartbeat`` in the node's own words.
+    """
+    return [heartbeat["bond"]["name"]] if heartbeat["mode"] == "bond" else list(heartbeat["interfaces"])
+
+
+def unfit(
+    membership: Mapping[str, Any], pending: Mapping[str, Any], names: list[str], peer: str
+) -> Iterator[dict[str, Any]]:
+    """Yield what is wrong, as ``{"found", "remedy", "warning"}``; all of it still leaves the cluster working.
+
+    membership, pending
+        What ``corosync.membership`` and ``corosync.pending`` returned. A Corosync that does not run, and a peer that is
+        no member, are told by others: a node that boots has nothing wrong with its links.
+    names
+        The links' interfaces.
+    peer
+        The other node.
+    """
+    links = membership.get("links", []) if peer in membership.get("members", ()) else []
+    down = [link for link in links if not link["peers"].get(peer)]
+    for link in down:
+        name = names[link["id"]] if link["id"] < len(names) else "unknown interface"
+        left = len(links) - len(down)
+        yield {
+            "found": f"heartbeat link {link['id']} ({name}, {link['addr']}) has no connection to {peer}; {left} of {len(links)} links left",
+            "remedy": f"check the cable of {name} on both nodes, then `ip link show {name}`",
+            "warning": True,
+        }
+    if pending["impact"] == RESTART:
+        yield {
+            "found": f"Corosync needs a restart on both nodes for {', '.join(pending['changes'])}; a node that restarts alone may not find {peer}",
+            "remedy": "in a maintenance window run `crm cluster stop` on both nodes, then `crm cluster start`; or take the change back",
+            "warning": True,
+        }

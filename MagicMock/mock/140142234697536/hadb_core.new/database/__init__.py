@@ -1,0 +1,1 @@
+"""The server: its option file, instance, databases, accounts and passwords."""

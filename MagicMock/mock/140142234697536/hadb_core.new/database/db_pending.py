@@ -1,0 +1,96 @@
+"""What the option file says and the running server does not do: both spell the same value in many ways."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+
+from hadb_core.database import db_config, db_sql
+
+_SIZE = re.compile(r"(\d+)([kmgtpe])")
+_FRACTION = re.compile(r"(\d+)\.(\d*)")
+_NUMBER = re.compile(r"\d+(?:\.\d+)?")
+_MEBIBYTE = 1 << 20
+REMOVED = "(default)"
+"""As a setting's value in the file: it was taken out."""
+
+
+def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """Return the settings of ``[mysqld]`` that a running server has otherwise.
+
+    in_force
+        The server's global variables. What is not one (``user``) is not compared.
+    """
+    return {
+        name: {"file": value, "in_force": _in_unit_of(value, in_force[name])}
+        for name, value in db_config.of_server(text).items()
+        if name in in_force and not _met(name, plain(value), plain(in_force[name]), in_force)
+    }
+
+
+def removed(text: str, in_force: Mapping[str, str], given: Collection[str]) -> dict[str, dict[str, str]]:
+    """Return the settings that a server was ``given`` and that the file lacks: they would end at a failover."""
+    written = db_config.of_server(text)
+    # The server also takes the beginning of a name, and some options are called otherwise than their variable.
+    others = tuple(re.sub("^(default|skip|maximum)_", "", name) for name in written if name not in in_force)
+    return {
+        name: {"file": REMOVED, "in_force": in_force[name]}
+        for name in given
+        if name in in_force and name not in written and not name.startswith(others)
+    }
+
+
+def _in_unit_of(value: str, found: str) -> str:
+    """Return a number of bytes in the unit of another value: ``268435456`` beside ``200M`` as ``256M``."""
+    size = _SIZE.fullmatch(value.strip().lower())
+    whole, rest = divmod(int(found), int(plain(f"1{size[2]}"))) if size and found.isdecimal() else (0, 1)
+    return found if rest else f"{whole}{value.strip()[-1]}"
+
+
+def plain(value: str) -> str:
+    """Return a value in one spelling: ``128M`` in bytes, ``0.500`` as ``0.5``, ``utf8`` as ``utf8mb3``."""
+    low = value.strip().lower().rstrip("/")
+    if size := _SIZE.fullmatch(low):
+        low = str(int(size[1]) << 10 * ("kmgtpe".index(size[2]) + 1))
+    elif fraction := _FRACTION.fullmatch(low):
+        low = f"{int(fraction[1])}.{fraction[2]}".rstrip("0").rstrip(".")
+    elif low == "utf8" or low.startswith("utf8_"):
+        low = "utf8mb3" + low.removeprefix("utf8")
+    return {"1": "on", "true": "on", "yes": "on", "0": "off", "false": "off", "no": "off"}.get(low, low)
+
+
+def set_global(name: str, value: str) -> str:
+    """Return the statement that gives a running server a value as the option file has it."""
+    word = plain(value)
+    if value == REMOVED:
+        word = "DEFAULT"
+    elif word in ("on", "off") and _NUMBER.fullmatch(value.strip()):
+        word = str(int(word == "on"))
+    elif not _NUMBER.fullmatch(word):
+        word = db_sql.text(word.upper() if value.lower() in ("true", "false") else value)
+    return f"SET GLOBAL {db_sql.identifier(name)} = {word};\n"
+
+
+def refuses(said: str) -> bool:
+    """Return whether a client's error is the server's no to such a statement.
+
+    1230 to 1232: this value does not do; 1238 and 1193: not while it runs, or not at all.
+    """
+    return bool(re.search(r"ERROR (?:1193|1230|1231|1232|1238) ", said))
+
+
+def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> bool:
+    if name == "open_files_limit":  # a server that needs more takes more
+        return int(found) >= int(wanted)
+    if name == "log_bin":  # a name of files switches it on
+        return (wanted == "off") == (found == "off")
+    if name == "innodb_buffer_pool_size":  # the server takes whole chunks
+        whole = int(in_force.get("innodb_buffer_pool_chunk_size") or 0) or _MEBIBYTE
+        return (
+            int(wanted)
+            <= int(found)
+            < int(wanted) + whole * int(in_force.get("innodb_buffer_pool_instances", 1))
+        )
+    if "," in wanted:  # the server sorts a list
+        return set(wanted.split(",")) == set(found.split(","))
+    return wanted == found

@@ -1,0 +1,172 @@
+"""SQL and option-file text that cannot be broken out of: the only place where either is quoted.
+
+Statements travel to the client by standard input. The client's session sets a known ``sql_mode``
+first (see :data:`PREAMBLE`), because ``NO_BACKSLASH_ESCAPES`` and ``ANSI_QUOTES`` change what a
+quote is.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from hadb_core.database import db_password
+from hadb_core.errors import Invalid
+
+# Without NO_AUTO_CREATE_USER, which MySQL 8 no longer knows, MariaDB's GRANT makes a missing account,
+# one without a password. Only MariaDB reads what is in /*M! */.
+PREAMBLE = (
+    "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION' /*M! ',NO_AUTO_CREATE_USER' */;\n"
+)
+
+LONGEST_IDENTIFIER = 64  # characters, both servers ("Identifier Names")
+ALL = "ALL PRIVILEGES"
+EVERYWHERE = "*"  # as the database of a grant: *.*
+# What a server takes, and calls otherwise.
+_SPELT = {"ALL": ALL, "REPLICA MONITOR": "SLAVE MONITOR"}
+
+# For a server that was started before its option file loaded the plugin.
+_INSTALL_ED25519 = "INSTALL PLUGIN IF NOT EXISTS ed25519 SONAME 'auth_ed25519';\n"
+
+_ESCAPES = {"\\": "\\\\", "'": "''", "\n": "\\n", "\r": "\\r", "\x1a": "\\Z"}
+_OPTION_ESCAPES = {"\\": "\\\\", '"': '\\"', "\n": "\\n", "\r": "\\r", "\t": "\\t"}
+_CHARSET = re.compile(r"[a-z0-9_]+")
+_PRIVILEGE = re.compile(r"[A-Z]+(?: [A-Z]+)*")
+
+
+def text(value: str) -> str:
+    """Return ``value`` as a quoted SQL string. A NUL is refused: the client cuts the line there."""
+    _refuse_nul(value)
+    return "'" + "".join(_ESCAPES.get(char, char) for char in value) + "'"
+
+
+def identifier(name: str) -> str:
+    """Return a database name in backquotes; an impossible name raises :class:`Invalid`."""
+    _refuse_nul(name)
+    if not name or len(name) > LONGEST_IDENTIFIER or name.endswith(" "):
+        raise Invalid(
+            [
+                f"{name!r} cannot be the name of a database: 1 to {LONGEST_IDENTIFIER} characters, "
+                "not ending in a space"
+            ]
+        )
+    return "`" + name.replace("`", "``") + "`"
+
+
+def account(name: str, host: str) -> str:
+    """Return ``'name'@'host'``. An anonymous account is refused: hadb never makes one."""
+    if not name or not host:
+        raise Invalid([f"account {name!r}@{host!r} needs a name and a host"])
+    return f"{text(name)}@{text(host)}"
+
+
+def scope(database: str) -> str:
+    """Return what a grant is on: ``*.*`` or one database, in which ``_`` and ``%`` are escaped.
+
+    Unescaped, a grant on ``nova_api`` also covers ``novaXapi``.
+    """
+    if database == EVERYWHERE:
+        return "*.*"
+    return identifier(database)[:-1].replace("_", "\\_").replace("%", "\\%") + "`.*"
+
+
+def charset_word(value: str) -> str:
+    """Return a character set or collation name if it can be one, else raise :class:`Invalid`."""
+    if not _CHARSET.fullmatch(value):
+        raise Invalid([f"{value!r} is not the name of a character set or collation"])
+    return value
+
+
+def privileges(wanted: str | Iterable[str]) -> tuple[str, ...]:
+    """Return privileges in the server's spelling, sorted: ``("INSERT", "SELECT")``.
+
+    wanted
+        A list, or one string with commas. ``ALL`` is ``ALL PRIVILEGES``.
+    """
+    words = wanted.split(",") if isinstance(wanted, str) else list(wanted)
+    named = {" ".join(str(word).upper().split()) for word in words}
+    named = {_SPELT.get(word, word) for word in named}
+    faults = [f"{word!r} is not a privilege" for word in sorted(named) if not _PRIVILEGE.fullmatch(word)]
+    faults += [
+        f"{word} is not given by hadb: an application account must not hand on its rights"
+        for word in sorted(named & {"GRANT OPTION", "PROXY"})
+    ]
+    if faults or not named:
+        raise Invalid(faults or ["a grant needs at least one privilege"])
+    return (ALL,) if ALL in named else tuple(sorted(named))
+
+
+def create_database(name: str, charset: str = "", collation: str = "") -> str:
+    """Return ``CREATE DATABASE IF NOT EXISTS ...;``."""
+    return f"CREATE DATABASE IF NOT EXISTS {identifier(name)}{_charset(charset, collation)};\n"
+
+
+def alter_database(name: str, charset: str = "", collation: str = "") -> str:
+    """Return ``ALTER DATABASE ...;``: the defaults of tables made later, existing ones stay as they are."""
+    return f"ALTER DATABASE {identifier(name)}{_charset(charset, collation)};\n"
+
+
+def grant(name: str, host: str, database: str, wanted: Iterable[str]) -> str:
+    """Return ``GRANT ... ON ... TO ...;``."""
+    return f"GRANT {', '.join(privileges(wanted))} ON {scope(database)} TO {account(name, host)};\n"
+
+
+def option_file(group: str, options: dict[str, str]) -> str:
+    """Return an option file with one group, for ``--defaults-extra-file``."""
+    lines = [f"[{group}]"] + [f"{key}={_option_value(value)}" for key, value in options.items()]
+    return "\n".join(lines) + "\n"
+
+
+def require_tls(name: str, host: str, required: bool) -> str:
+    """Return what lets an account log in over TLS only, or in any way."""
+    return f"ALTER USER {account(name, host)} REQUIRE {'SSL' if required else 'NONE'};\n"
+
+
+def create_account(
+    flavour: str, name: str, host: str, stored: bytes, *before: bytes, plugin: str = ""
+) -> str:
+    """Return what makes an account. It fails for one that exists: somebody made it meanwhile.
+
+    stored, before
+        The stored form of its password (see :mod:`hadb_core.database.db_password`), and of the one before where that also lets in.
+    plugin
+        That they are of; by default the server's usual one.
+    """
+    return _let_in("CREATE", flavour, account(name, host), plugin, stored, *before)
+
+
+def alter_account(flavour: str, name: str, host: str, stored: bytes, *before: bytes, plugin: str = "") -> str:
+    """Return what gives an account these passwords and no other; as :func:`create_account`."""
+    return _let_in("ALTER", flavour, account(name, host), plugin, stored, *before)
+
+
+def _let_in(verb: str, flavour: str, who: str, plugin: str, stored: bytes, *before: bytes) -> str:
+    if flavour != "mysql":
+        ways = (f"{plugin or db_password.NATIVE} USING {text(one.decode())}" for one in (stored, *before))
+        install = _INSTALL_ED25519 if plugin == db_password.ED25519 else ""
+        return f"{install}{verb} USER {who} IDENTIFIED VIA {' OR '.join(ways)};\n"
+    # The one before is that which the account has when it gets the new one.
+    first, *then = (
+        f"USER {who} IDENTIFIED WITH caching_sha2_password AS 0x{one.hex()}" for one in (*before, stored)
+    )
+    only = [] if before or verb == "CREATE" else [f"ALTER USER {who} DISCARD OLD PASSWORD"]
+    steps = [f"{verb} {first}", *(f"ALTER {one} RETAIN CURRENT PASSWORD" for one in then), *only]
+    return "".join(f"{one};\n" for one in steps)
+
+
+def _option_value(value: str) -> str:
+    # my_default.c strips the outer quotes, then reads these. A quote inside must be escaped too:
+    # it would end the quoting, and a # after it would begin a comment.
+    _refuse_nul(value)
+    return '"' + "".join(_OPTION_ESCAPES.get(char, char) for char in value) + '"'
+
+
+def _charset(charset: str, collation: str) -> str:
+    return (f" CHARACTER SET {charset_word(charset)}" if charset else "") + (
+        f" COLLATE {charset_word(collation)}" if collation else ""
+    )
+
+
+def _refuse_nul(value: str) -> None:
+    if "\0" in value:
+        raise Invalid(["a NUL character cannot be part of a name or password"])

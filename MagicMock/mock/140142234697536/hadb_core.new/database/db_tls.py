@@ -1,0 +1,141 @@
+"""The server's certificate: where hadb keeps it, and whether a client would accept it.
+
+OpenSSL judges, by a handshake in memory.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import ssl
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+WHERE = "hadb:database:tls"
+DIRECTORY = "/etc/hadb/tls"
+# Key and certificate are one file, so that a renewal replaces both or neither.
+IDENTITY, CA = f"{DIRECTORY}/server.pem", f"{DIRECTORY}/ca.pem"
+SETTINGS = {"ssl_cert": IDENTITY, "ssl_key": IDENTITY, "ssl_ca": CA}
+RELOAD = {"mariadb": "FLUSH LOCAL SSL;\n", "mysql": "ALTER INSTANCE RELOAD TLS;\n"}
+
+# X509_V_ERR_* of OpenSSL's x509_vfy.h
+_NOT_YET_VALID, _EXPIRED, _OTHER_NAME, _OTHER_ADDRESS = 9, 10, 62, 64
+_ROUNDS = 5  # a handshake takes two or three
+
+
+class Material(NamedTuple):
+    """What the pillar gives, as PEM text."""
+
+    certificate: str
+    key: str
+    ca: str
+
+    @property
+    def files(self) -> dict[str, str]:
+        """What each of hadb's files has to hold."""
+        return {CA: f"{self.ca.strip()}\n", IDENTITY: f"{self.key.strip()}\n{self.certificate.strip()}\n"}
+
+
+def names(document: Mapping[str, Any]) -> list[str]:
+    """Return by what clients reach the database."""
+    return list(
+        document["database"]["tls"].get("names") or (vip["address"] for vip in document["vips"].values())
+    )
+
+
+def faults(material: Material, wanted: Sequence[str]) -> list[str]:
+    """Return why a client that trusts the CA and connects by one of the ``wanted`` names would refuse the server."""
+    client, server = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    found = [*_trust(client, material.ca), *_present(server, material)]
+    if found:
+        return found
+    for name in wanted:
+        try:
+            _shake_hands(client, server, name)
+        except ssl.SSLCertVerificationError as error:
+            found.append(_refusal(error, name, material.certificate))
+        except ssl.SSLError as error:
+            found.append(
+                f"{WHERE}:certificate: OpenSSL cannot serve with it ({error.reason}); get another one"
+            )
+    return list(dict.fromkeys(found))
+
+
+def _trust(client: ssl.SSLContext, ca: str) -> Iterator[str]:
+    try:
+        client.load_verify_locations(cadata=_ascii(ca))
+    except (ssl.SSLError, ValueError):
+        yield f"{WHERE}:ca: holds no certificate; give it as PEM, from -----BEGIN CERTIFICATE----- on"
+
+
+def _present(server: ssl.SSLContext, material: Material) -> Iterator[str]:
+    if "PRIVATE KEY-----" not in material.key:
+        yield f"{WHERE}:key: holds no private key; give it as PEM, from -----BEGIN PRIVATE KEY----- on"
+    elif "ENCRYPTED" in material.key:
+        yield (
+            f"{WHERE}:key: has a passphrase, which nobody types at a failover; "
+            "`openssl pkey -in OLD -out NEW` takes it off"
+        )
+    else:
+        try:
+            with _in_memory(material.files[IDENTITY]) as path:
+                server.load_cert_chain(path)
+        except ssl.SSLError as error:
+            if error.reason in ("KEY_VALUES_MISMATCH", "KEY_TYPE_MISMATCH", "NO_CERTIFICATE_ASSIGNED"):
+                yield (
+                    f"{WHERE}:key: is not the key of the certificate; "
+                    "the server's own certificate comes first, then intermediate ones"
+                )
+            else:
+                yield (
+                    f"{WHERE}:certificate: OpenSSL does not take it with this key ({error.reason or 'no PEM'}); "
+                    "correct one of them"
+                )
+
+
+def _shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> None:
+    up, down = ssl.MemoryBIO(), ssl.MemoryBIO()
+    ends = client.wrap_bio(down, up, server_hostname=name), server.wrap_bio(up, down, server_side=True)
+    for end in ends * _ROUNDS:
+        with contextlib.suppress(ssl.SSLWantReadError):
+            end.do_handshake()
+
+
+def _refusal(error: ssl.SSLCertVerificationError, name: str, certificate: str) -> str:
+    where = f"{WHERE}:certificate"
+    if error.verify_code in (_OTHER_NAME, _OTHER_ADDRESS):
+        has = ", ".join(_alternatives(certificate))
+        instead = f", or write the names by which clients connect: `names: [{has}]`" if has else ""
+        return f"{where}: is not valid for {name}; get one that has this subjectAltName{instead}"
+    if error.verify_code in (_NOT_YET_VALID, _EXPIRED):
+        return f"{where}: {error.verify_message}, or one above it; renew it, or correct this node's clock"
+    return (
+        f"{where}: is not trusted by {WHERE}:ca ({error.verify_message}); "
+        "add the intermediate certificates, or correct the CA"
+    )
+
+
+def _alternatives(certificate: str) -> list[str]:
+    from cryptography import x509  # comes with Salt; the monitor, which has no Salt, never gets here
+
+    extensions = x509.load_pem_x509_certificate(certificate.encode()).extensions
+    return [
+        str(one.value)
+        for found in extensions
+        if isinstance(found.value, x509.SubjectAlternativeName)
+        for one in found.value
+    ]
+
+
+def _ascii(text: str) -> str:
+    """Return PEM without what is not ASCII, as names in the comments of a bundle may be."""
+    return text.encode("ascii", "ignore").decode()
+
+
+@contextlib.contextmanager
+def _in_memory(text: str) -> Iterator[str]:
+    """Give the path of a file that is on no disk."""
+    with os.fdopen(os.memfd_create("hadb"), "w", encoding="utf-8") as file:
+        file.write(text)
+        file.flush()
+        yield f"/proc/self/fd/{file.fileno()}"

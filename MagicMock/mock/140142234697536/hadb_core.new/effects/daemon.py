@@ -1,0 +1,90 @@
+"""What hadb's services on a node share: threads that may hang with what they probe, and one that reports."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+
+from hadb_core import files
+from hadb_core.effects import attributes
+from hadb_core.process import directly
+
+# Where Debian's node-exporter looks for metrics of others.
+METRICS = Path("/var/lib/prometheus/node-exporter")
+_METRICS_INTERVAL = 10  # s
+_RETRY = 3  # s while Pacemaker takes no attributes
+
+Gauges = Mapping[str, tuple[float | None, str]]
+"""Value and help text by a metric's name without ``hadb_``."""
+
+
+def seconds(*workers: Callable[[], object]) -> Iterator[None]:
+    """Start threads, and yield once a second. When one of them ends the process exits, and systemd restarts it."""
+    threads = [threading.Thread(target=worker, daemon=True) for worker in workers]
+    for thread in threads:
+        thread.start()
+    while all(thread.is_alive() for thread in threads):
+        yield
+        _pet_watchdog()
+        time.sleep(1)
+    sys.exit(1)
+
+
+class Reporter:
+    """Reports to the cluster and to node-exporter. Neither a stopped cluster nor a full /var may end a service."""
+
+    def __init__(self, metrics: str) -> None:
+        self._metrics = METRICS / metrics
+        self._published: dict[str, str] = {}
+        self._next_try = self._next_metrics = 0.0
+
+    def publish(self, values: Mapping[str, str]) -> bool:
+        """Set those node attributes that have changed, and return whether the cluster has all of them."""
+        for name, value in values.items():
+            if self._published.get(name) == value:
+                continue
+            self._next_metrics = 0.0
+            if time.monotonic() < self._next_try:
+                return False
+            if not attributes.publish(directly, name, value):
+                self.forget()
+                self._next_try = time.monotonic() + _RETRY
+                return False
+            self._published[name] = value
+        return True
+
+    def forget(self) -> None:
+        """Have all attributes set again: Pacemaker loses them when it restarts."""
+        self._published = {}
+
+    def export(self, gauges: Gauges) -> None:
+        """Write the metrics every few seconds, and at once after an attribute has changed."""
+        if time.monotonic() < self._next_metrics:
+            return
+        self._next_metrics = time.monotonic() + _METRICS_INTERVAL
+        with contextlib.suppress(OSError):
+            if not gauges:
+                self._metrics.unlink(missing_ok=True)
+            elif METRICS.is_dir() and files.read(self._metrics) != exposition(gauges):
+                files.replace(self._metrics, exposition(gauges))
+
+
+def exposition(gauges: Gauges) -> str:
+    """Return metrics as node-exporter reads them."""
+    return "".join(
+        f"# HELP hadb_{name} {text}\n# TYPE hadb_{name} gauge\nhadb_{name} {value:.0f}\n"
+        for name, (value, text) in gauges.items()
+        if value is not None
+    )
+
+
+def _pet_watchdog() -> None:
+    if systemd := os.environ.get("NOTIFY_SOCKET"):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as watchdog, contextlib.suppress(OSError):
+            watchdog.sendto(b"WATCHDOG=1", socket.MSG_DONTWAIT, systemd)

@@ -1,0 +1,169 @@
+"""What is on LUNs, read from the devices themselves. Changes nothing.
+
+Of programs that take several devices one is started for all: a site can have dozens of LUNs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from hadb_core.errors import Refused, Unreadable
+from hadb_core.process import RunAll, run
+from hadb_core.storage import block_devices, block_lun, lvm_report
+from hadb_core.storage.block_devices import LunNodes, Node
+
+# Bytes: signatures lie within the first 128 KiB (btrfs: 64 KiB, UFS: 256 KiB; libblkid superblocks/*.c).
+_SIGNATURES = 2**20
+
+Found = dict[str, Any]
+
+
+def read(
+    run_all: RunAll,
+    shapes: Sequence[LunNodes],
+    known: Mapping[str, Node],
+    mounts: Mapping[str, list[str]],
+    swaps: Collection[str],
+) -> list[tuple[LunNodes, Found]]:
+    """Return each LUN with ``{devs, signatures, partitions, holders, mounts, pv: None}``, as ``halvm.luns`` tells them.
+
+    known, mounts, swaps
+        All block devices, and the device numbers of what is mounted and swapped to.
+    """
+    above = {shape.wwid: block_devices.holders(shape.family, known) for shape in shapes}
+    used = {
+        shape.wwid: block_devices.used_by([*shape.family, *above[shape.wwid]], mounts, swaps)
+        for shape in shapes
+    }
+    # The other node may have written; drop what this kernel remembers of the devices.
+    if stale := [file for shape in shapes if not used[shape.wwid] for file in _files(shape)]:
+        run(run_all, ["blockdev", "--flushbufs", *stale])
+    whole = _signatures(run_all, [shape.head for shape in shapes])
+    tables = {shape.wwid: _table(run_all, shape, whole[shape.head.name]) for shape in shapes}
+    inside = _signatures(
+        run_all,
+        [
+            node
+            for shape in shapes
+            for part in tables[shape.wwid]
+            if (node := shape.partitions.get(part["number"]))
+        ],
+    )
+    return [
+        (
+            shape,
+            {
+                "devs": sorted(node.dev for node in shape.family),
+                "signatures": whole[shape.head.name] + _inside(run_all, shape, tables[shape.wwid], inside),
+                "partitions": tables[shape.wwid],
+                "holders": [node.dm_name or node.name for node in above[shape.wwid]],
+                "mounts": used[shape.wwid],
+                "pv": None,
+            },
+        )
+        for shape in shapes
+    ]
+
+
+def _files(shape: LunNodes) -> list[str]:
+    """Return the kernel's names for a LUN and its partitions: those by udev come later, long after a boot with many paths."""
+    return [shape.head.kernel_path, *(node.kernel_path for node in shape.partitions.values())]
+
+
+def _table(run_all: RunAll, shape: LunNodes, signatures: list[Found]) -> list[Found]:
+    """Return a LUN's partitions; data without a signature is added to ``signatures``."""
+    if not signatures:
+        signatures += _data(shape.head, 0)
+    if not any(one["type"] in ("gpt", "dos") for one in signatures):
+        return []
+    columns = "NR,NAME,START,SIZE,UUID,TYPE"
+    told = run(run_all, ["partx", "--bytes", "--pairs", "--output", columns, shape.head.kernel_path])
+    partitions = block_lun.parse_partx(told.out)
+    if not partitions:
+        # The table itself lies in the first and the last MiB.
+        signatures += _data(shape.head, block_lun.ALIGNMENT)
+    for part in partitions:
+        node = shape.partitions.get(part["number"])
+        # The kernel may still have it as it was before somebody enlarged it.
+        part["device"] = node.path if node and node.size >= part["size"] else ""
+    return partitions
+
+
+def _inside(
+    run_all: RunAll, shape: LunNodes, partitions: Sequence[Found], signatures: Mapping[str, list[Found]]
+) -> list[Found]:
+    """Return what is in partitions: it counts, whether this kernel has noticed the partition or not."""
+    found: list[Found] = []
+    for part in partitions:
+        node = shape.partitions.get(part["number"])
+        found += signatures[node.name] if node else _unnoticed(run_all, shape.head, part)
+    return found
+
+
+def _unnoticed(run_all: RunAll, head: Node, part: Found) -> list[Found]:
+    found = filesystem(run_all, head.kernel_path, part["start"], part["size"])
+    where = f"{head.path} partition {part['number']}"
+    return [{**found, "offset": part["start"], "device": where}] if found else []
+
+
+def _signatures(run_all: RunAll, devices: Sequence[Node]) -> dict[str, list[Found]]:
+    """Return the signatures on each device by its kernel's name."""
+    if not devices:
+        return {}
+    for node in devices:
+        _readable(node.kernel_path, 0, node.size)
+    told = run(run_all, ["wipefs", "--json", "--no-act", *(node.kernel_path for node in devices)])
+    return block_lun.parse_wipefs(told.out, {node.name: node.path for node in devices})
+
+
+def _data(node: Node, begin: int) -> list[Found]:
+    """Return a signature of type ``data`` where a disk without a known one is not empty: a raw volume, or what is left of one.
+
+    Looked at are the beginning, where filesystems keep their tables, and pieces all over the disk.
+    """
+    try:
+        with Path(node.kernel_path).open("rb", buffering=0) as stream:
+            for offset, length in block_lun.samples(begin, node.size - begin):
+                stream.seek(offset)
+                if stream.read(length).strip(b"\0"):
+                    return [
+                        {
+                            "type": block_lun.DATA,
+                            "offset": offset,
+                            "device": node.path,
+                            "uuid": "",
+                            "label": "",
+                        }
+                    ]
+    except OSError as error:
+        raise Refused(
+            f"{node.path} cannot be read: {error.strerror}", "`multipath -ll` on this node shows its paths"
+        ) from error
+    return []
+
+
+def filesystem(run_all: RunAll, device: str, offset: int, size: int) -> Found | None:
+    """Return the filesystem in a range of a device, None for none."""
+    _readable(device, offset, size)
+    probe = ["blkid", "--probe", "--output", "export", "--offset", str(offset), "--size", str(size), device]
+    return lvm_report.filesystem(run(run_all, probe, answers=(0, 2)))
+
+
+def _readable(device: str, offset: int, size: int) -> None:
+    """Raise when both ends of a range of a device, where signatures lie, cannot be read.
+
+    blkid and wipefs answer the same way for "nothing there" and for an I/O error.
+    """
+    length = min(size, _SIGNATURES)
+    try:
+        with Path(device).open("rb") as stream:
+            for start in (offset, offset + size - length):
+                stream.seek(start)
+                if len(stream.read(length)) < length:
+                    raise Unreadable(device, f"it ends before byte {start + length}")
+    except OSError as error:
+        raise Unreadable(
+            device, f"{error.strerror} within {length} bytes of either end of the range"
+        ) from error

@@ -1,0 +1,73 @@
+"""What a node's directories say: of the data directory, the mount point, free space and AppArmor."""
+
+from __future__ import annotations
+
+import os
+import stat
+from pathlib import Path
+from typing import Any
+
+from hadb_core import files
+from hadb_core.database import db_apparmor
+from hadb_core.storage import storage_ready
+from hadb_core.storage.storage_volume import PACKAGE_DATADIR
+
+KERNEL = Path("/sys/kernel/security/apparmor")
+
+
+def is_on_volume(datadir: Path) -> bool:
+    """Return whether a data directory is the volume's.
+
+    A mount point is there on both nodes, and may hold the package's own instance.
+    """
+    return datadir.is_dir() and (
+        datadir.is_mount() or (str(datadir) != PACKAGE_DATADIR and any(datadir.iterdir()))
+    )
+
+
+def has_instance(datadir: Path) -> bool:
+    """Return whether this node has the volume's instance in a data directory."""
+    return (datadir / "mysql").is_dir() and is_on_volume(datadir)
+
+
+def socket_made(path: str) -> int:
+    """Return when a server made its Unix socket, in nanoseconds; 0 where the path is absent or no socket."""
+    try:
+        found = os.lstat(path)
+    except (FileNotFoundError, NotADirectoryError):
+        return 0
+    return found.st_mtime_ns if stat.S_ISSOCK(found.st_mode) else 0
+
+
+def link(point: str) -> str:
+    """Return where a symbolic link leads a mount point, ``""`` where none does."""
+    return "" if str(Path(point).resolve()) == point else str(Path(point).resolve())
+
+
+def space(paths: list[str]) -> list[dict[str, Any]]:
+    """Return the percent of space and inodes in use, once for each filesystem of these paths."""
+    found: dict[int, dict[str, Any]] = {}
+    for path in paths:
+        room = os.statvfs(path)
+        # As df(1): what is kept for root is not there for the others.
+        taken = room.f_blocks - room.f_bfree
+        found.setdefault(
+            Path(path).stat().st_dev,
+            {
+                "path": path,
+                "space": storage_ready.used(taken + room.f_bavail, room.f_bavail),
+                "inodes": storage_ready.used(room.f_files, room.f_favail),
+            },
+        )
+    return list(found.values())
+
+
+def apparmor(flavour: str, kernel: Path = KERNEL) -> dict[str, Any]:
+    """Return what ``dbnode.apparmor_facts`` does."""
+    name = db_apparmor.PROFILES[flavour]
+    profile = Path(db_apparmor.DIRECTORY, name)
+    return {
+        "enabled": (kernel / "profiles").exists(),
+        "profiles": {name: files.text(profile)} if profile.is_file() else {},
+        "local": files.read(Path(db_apparmor.DIRECTORY, "local", name)) or "",
+    }

@@ -1,0 +1,103 @@
+"""What stands between a node and the fencing of the other one: decided from what their BMCs answer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from hadb_core.fencing import ipmi_answers, ipmi_passwords
+from hadb_core.fencing.ipmi_refusal import PASSWORD
+
+Fault = dict[str, Any]
+
+
+def faults(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> list[Fault]:
+    """Return every reason why ``here`` could not fence ``peer``, as ``{"found", "remedy", "warning"}``.
+
+    ``for`` is added where it is ``peer`` that could not fence ``here``.
+
+    here, peer
+        The node that asked, and the one that it would fence.
+    bmcs
+        Node -> address of its BMC, as the pillar has it.
+    found
+        ``login``
+            What ``ipmitool.login`` returned for the BMC of ``peer``.
+        ``file``
+            How the password file of this node compares with the pillar (:mod:`~hadb_core.fencing.ipmi_passwords`).
+        ``accepted``
+            The password of the pillar that the BMC takes where the file's is refused, ``""`` without one.
+        ``running``
+            Whether ``peer`` runs for certain, because Corosync has it as a member.
+        ``identity``
+            What ``ipmitool.identity`` returned for that BMC, None where it does not tell.
+        ``other_guid``
+            The GUID of the BMC that the pillar has for ``here``, None where it is not known.
+        ``local``
+            The address that this machine's own BMC says it has, None where it cannot be asked.
+    """
+    given = (_login, _password_change, _power, _own, _local)
+    return [{"warning": False, **fault} for one in given for fault in one(here, peer, bmcs, found)]
+
+
+def _login(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+    login = found["login"]
+    if login["power"]:
+        return
+    reason, remedy = login["reason"], login["remedy"]
+    if login["cause"] == PASSWORD and found["accepted"] == "new_password":
+        reason, remedy = f"{reason}: the pillar's new_password", _take_over(peer)
+    elif login["cause"] == PASSWORD and found["accepted"]:
+        reason = f"{reason} than {ipmi_passwords.DIRECTORY}/{bmcs[peer]} on {here}; the pillar's is right"
+        remedy = f"`salt {here} state.apply hadb.fencing`"
+    yield {"found": f"BMC {bmcs[peer]} of {peer}: {reason}", "remedy": remedy}
+
+
+def _password_change(
+    _here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]
+) -> Iterator[Fault]:
+    if found["login"]["power"] and found["file"] == ipmi_passwords.NEXT:
+        text = (
+            f"the password change of BMC {bmcs[peer]} is not finished: the pillar still has the old password"
+        )
+        yield {"found": text, "remedy": _take_over(peer), "warning": True}
+
+
+def _take_over(peer: str) -> str:
+    path = f"hadb:nodes:{peer}:bmc"
+    return f"make `{path}:new_password` the `{path}:password`, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`"
+
+
+def _power(_here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+    if found["login"]["power"] == "off" and found["running"]:
+        yield {
+            "found": f"BMC {bmcs[peer]} says that its machine is off, but {peer} is running: it is another machine's BMC",
+            "remedy": f"correct `hadb:nodes:{peer}:bmc:address`; until then fencing {peer} would prove nothing",
+        }
+
+
+def _own(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+    """Whole series of machines have one UUID: it counts only where the other BMC has another."""
+    identity, other = found["identity"], found["other_guid"]
+    by_uuid = identity and identity["is_own"] == ipmi_answers.SAME and other not in (None, identity["guid"])
+    if by_uuid or found["local"] == bmcs[peer]:
+        yield {
+            "found": f"{bmcs[peer]} is the BMC of {here} itself, not of {peer}: fencing {peer} would power {here} off",
+            "remedy": f"exchange `hadb:nodes:{here}:bmc:address` and `hadb:nodes:{peer}:bmc:address`, or the BMCs' cables",
+        }
+
+
+def _local(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+    """An address may be translated on the way, so another one is only worth a look."""
+    if found["local"] not in (None, "0.0.0.0", bmcs[here], bmcs[peer]):  # noqa: S104
+        yield {
+            "found": f"the BMC of {here} says that its address is {found['local']}, the pillar has {bmcs[here]}",
+            "remedy": f"make sure that {bmcs[here]} leads to {here} and to no other machine, or correct `hadb:nodes:{here}:bmc:address`",
+            "for": peer,
+            "warning": True,
+        }
+
+
+def speaks_redfish(fencing: Mapping[str, Any]) -> bool:
+    """Return whether ``hadb:fencing`` has the BMCs asked over Redfish."""
+    return fencing.get("agent") == "fence_redfish" or fencing.get("protocol") == "redfish"

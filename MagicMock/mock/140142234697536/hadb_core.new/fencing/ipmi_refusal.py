@@ -1,0 +1,112 @@
+"""Why a BMC lets nobody in: ipmitool's words read, and what a human can do about it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from hadb_core.errors import CommandFailed, HadbError
+
+PASSWORD, ACCOUNT, CIPHER, PRIVILEGE, BUSY, SILENT = (
+    "password",
+    "account",
+    "cipher",
+    "privilege",
+    "busy",
+    "silent",
+)
+SYSTEM = "system"
+"""Over Redfish: the BMC has no machine under the path that the pillar names."""
+
+# ipmitool -v: src/plugins/lanplus/lanplus.c, with the status codes of IPMI 2.0, table 13-15. The first match counts.
+_SAID = (
+    (
+        PASSWORD,
+        re.compile(
+            r"RAKP 2 HMAC is invalid|RAKP 4 message (has|indicates an error :) invalid integrity check"
+        ),
+    ),
+    (ACCOUNT, re.compile(r"RAKP 2 message indicates an error : (unauthorized name|invalid name length)")),
+    (
+        PRIVILEGE,
+        re.compile(r"unauthorized role or privilege|invalid role|Set Session Privilege Level to \w+ failed"),
+    ),
+    (BUSY, re.compile(r"insufficient resources")),
+    (
+        CIPHER,
+        re.compile(r"Error in open session response message : |no support for authentication algorithm"),
+    ),
+)
+# The suites that BMCs know: 17 (SHA-256) the newer ones, 3 (SHA-1) all with IPMI 2.0.
+_OTHER_SUITE = {"17": "3", "3": "17"}
+
+
+class LoginFailed(CommandFailed):
+    """A BMC did not let hadb in.
+
+    cause
+        One of the words above, by default from ipmitool's answer; what ipmitool says of anything else is :data:`SILENT`.
+    reason, remedy
+        What is wrong, and what a human can do about it.
+    """
+
+    def __init__(self, failed: CommandFailed, account: Mapping[str, str], why: str = "") -> None:
+        super().__init__(failed.argv, failed.code, failed.out, failed.err)
+        self.cause = why or cause(failed.err)
+        self.reason, self.remedy = explain(self.cause, account)
+        HadbError.__init__(
+            self, f"BMC {account['address']} of {account['node']}: {self.reason}. What to do: {self.remedy}"
+        )
+
+
+def cause(said: str) -> str:
+    """Return why the BMC opened no session, from what ``ipmitool -v`` says on standard error."""
+    return next((word for word, pattern in _SAID if pattern.search(said)), SILENT)
+
+
+def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
+    """Return a cause as ``(reason, remedy)``.
+
+    why
+        What :func:`cause` returned.
+    account
+        ``node``, ``username``, ``cipher`` and ``privlvl`` of the login.
+    """
+    path = f"hadb:nodes:{account['node']}:bmc"
+    suite = account["cipher"]
+    return {
+        PASSWORD: (
+            "the BMC knows another password",
+            f"set `{path}:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and "
+            "`salt '*' state.apply hadb`",
+        ),
+        ACCOUNT: (
+            f"the BMC has no account '{account['username']}'",
+            f"correct `{path}:username`, or add the account in the BMC",
+        ),
+        PRIVILEGE: (
+            f"the account '{account['username']}' does not have the privilege {account['privlvl'].lower()}",
+            f"give it that privilege in the BMC, or correct `{path}:username`",
+        ),
+        BUSY: (
+            "the BMC has no free session",
+            "wait a minute; if it stays so, restart the BMC (`ipmitool mc reset cold`)",
+        ),
+        CIPHER: (
+            f"the BMC does not support cipher suite {suite}",
+            f"set `hadb:fencing:cipher: {_OTHER_SUITE.get(suite, '3')}` in the pillar",
+        ),
+        SYSTEM: (
+            f"the BMC has no machine at {account.get('system')}",
+            f"correct `{path}:system`: `curl -kL -u {account['username']} https://{account.get('address')}/redfish/v1/Systems` names it",
+        ),
+        SILENT: (
+            "the BMC does not answer",
+            f"check its cable and `{path}:address`, and that "
+            + (
+                "Redfish is enabled in the BMC"
+                if account.get("system")
+                else f"IPMI over LAN is enabled in the BMC; one that speaks only Redfish needs `hadb:fencing:protocol: redfish` and `{path}:system`"
+            ),
+        ),
+    }[why]

@@ -1,0 +1,138 @@
+"""A finding: something that is wrong, told so that an operator on call can act on it.
+
+Programs go by its code, never by its words. docs/runbook.md lists the codes of a running pair.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+# The topic under which a node's facts say why there are none.
+MINION = "minion"
+# Their code where no answer came.
+SILENT = "minion-silent"
+
+DOWN, ERROR, WARNING = "down", "error", "warning"
+OUTAGES = ("storage-stalled", "network-lost", "server-silent", "commits-stalled")
+"""The codes which on the active node mean that clients are not served."""
+# What keeps neither a node from taking over nor a run from continuing. Any other code does.
+_WARNINGS = {
+    # The service.
+    *("volume-full", "connections-full", "overloaded", "read-only", "server-refuses", "upgrade-due", "writes-blocked"),
+    *("vip-conflict", "vip-unreachable", "gateway-lost", "certificate-expiring", "certificate-expired"),
+    # The next failover.
+    *("monitor-stopped", "rule-missing", "pinned", "quorum-device", "server-newer", "time-zone"),
+    # Storage.
+    *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
+    # Backups.
+    *("backup-failed", "backup-missing", "backup-late", "binlog-off", "archive-lag", "archive-hole", "archive-stopped"),
+    # A bad choice that the cluster has already.
+    "in-force",
+}
+
+
+@dataclass(frozen=True)
+class Finding:
+    """One thing that is wrong.
+
+    node
+        Where, or ``"cluster"``; ``""`` while it is with the node that found it.
+    code
+        What kind, such as ``"port-taken"``; in preflight and proofs the check, such as ``"fencing"``.
+    expected, found
+        What should be and what is; where ``found`` says it all, ``expected`` is ``""``.
+    remedy
+        What to do, ``""`` when ``found`` says that too.
+    """
+
+    node: str
+    code: str
+    expected: str
+    found: str
+    remedy: str
+
+    @property
+    def severity(self) -> str:
+        """:data:`DOWN`, :data:`ERROR` or :data:`WARNING`; it follows from the code."""
+        return DOWN if self.code in OUTAGES else WARNING if self.code in _WARNINGS else ERROR
+
+    def returned(self) -> dict[str, Any]:
+        """Return it as an execution function does."""
+        return {"code": self.code, "found": self.found, "remedy": self.remedy, "warning": self.severity == WARNING}
+
+    def __str__(self) -> str:
+        where = f"{self.node}, {self.code}: " if self.node else ""
+        told = f"expected {self.expected}; found {self.found}" if self.expected else self.found
+        return where + told + (f". What to do: {self.remedy}" if self.remedy else "")
+
+
+def finding(code: str, found: str, remedy: str) -> Finding:
+    """Return what a node finds by itself; whoever collects it knows which node that is."""
+    return Finding("", code, "", found, remedy)
+
+
+def cleanup(resource: str = "") -> str:
+    """Return the command that clears failures. ``crm resource cleanup`` can fence the active node: docs/runbook.md."""
+    return f"`salt-call --local pacemaker.cleanup {resource}`".replace(" `", "`")
+
+
+def no_answer(node: str) -> Finding:
+    """Return the finding that a node's Salt minion did not answer."""
+    return Finding(
+        node,
+        MINION,
+        "",
+        "no answer from its Salt minion",
+        "check that the node is up and salt-minion is running",
+    )
+
+
+def is_error(facts: Any) -> bool:
+    """Return whether one topic of ``hadb.facts`` could not be read: it is ``{"error": text}`` then."""
+    return isinstance(facts, Mapping) and "error" in facts and set(facts) <= {"error", "remedy", "code"}
+
+
+def unreadable(node: str, step: str, topic: str, facts: Mapping[str, Any]) -> Finding:
+    """Return the finding for such a topic."""
+    told = "" if topic == step else f"{topic} "
+    why, remedy = str(facts["error"]), str(facts.get("remedy", ""))
+    return Finding(node, step, "", why if topic == MINION else f"{told}cannot be read: {why}", remedy)
+
+
+def absent(nodes: Iterable[str], facts: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+    """Return one finding for each node that has told nothing: no answer came, or its function failed.
+
+    nodes
+        Their names.
+    facts
+        ``{node: {topic: ...}}``; why there are none stands under :data:`MINION`.
+    """
+    return [
+        unreadable(node, MINION, MINION, facts[node][MINION])
+        if MINION in facts.get(node, {})
+        else no_answer(node)
+        for node in nodes
+        if not facts.get(node) or MINION in facts[node]
+    ]
+
+
+def unfenceable(node: str, peer: str, bmc: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield what keeps ``node`` from fencing ``peer``, as ``ipmitool.access`` tells it; nothing where it told nothing."""
+    faults = [fault for fault in bmc.get("faults", ()) if not fault["warning"]]
+    for fault in faults:
+        yield Finding(node, "fencing", f"to be able to fence {peer}", fault["found"], fault["remedy"])
+    if not faults and bmc.get("power", "on") != "on":
+        yield Finding(
+            node,
+            "fencing",
+            f"the BMC of {peer} to answer 'power is on'",
+            str(bmc["power"]),
+            f"check address, account and password under hadb:nodes:{peer}:bmc, and that IPMI over LAN is enabled",
+        )
+
+
+def report(findings: Iterable[Finding]) -> str:
+    """Return the findings one per line."""
+    return "\n".join(map(str, findings))

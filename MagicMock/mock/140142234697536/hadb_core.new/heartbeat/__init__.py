@@ -1,0 +1,1 @@
+"""The direct cables between the nodes."""

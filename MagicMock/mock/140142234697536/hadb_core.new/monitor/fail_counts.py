@@ -1,0 +1,98 @@
+"""Clearing those of this node's fail counts that would keep the database from the only node that can serve it.
+
+No rule can: a resource at its migration threshold is banned, whatever else the CIB says.
+"""
+
+from __future__ import annotations
+
+import xml.etree.ElementTree as ET
+from pathlib import Path
+
+from hadb_core.effects import attributes, cluster
+from hadb_core.monitor.node import Node
+from hadb_core.notices import BAD, DEGRADED
+from hadb_core.process import directly, run
+from hadb_core.resources import SERVER
+from hadb_core.status import obstacles
+
+_FIRST_PAUSE, _LONGEST_PAUSE = 10, 160  # s between two starts of a server that keeps crashing
+_CALM = 900  # s without a crash that end a crash loop
+_CRASHES = (f"fail-count-{SERVER}#monitor", f"fail-count-{SERVER}#asyncmon")
+# ocf:hadb:lvm leaves RESOURCE.delayed there when its start has lacked the LUNs.
+_AGENT_STATE = Path("/run/hadb/agents")
+_DELAYED_INTERVAL = 5  # s
+
+
+class FailCounts:
+    """Costs nothing unless a server has ended or a start has failed here lately."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._situation: object = None
+        self._pause = _FIRST_PAUSE
+        self._served_at = self._cleared_at = float(-_CALM)
+        self._next_crash_loop = self._next_delayed = 0.0
+
+    def act(self) -> None:
+        """Take one look. Raises HadbError where Pacemaker does not answer."""
+        if self._node.in_cluster:
+            self._beside_an_unfit_peer()
+            self._in_a_crash_loop()
+            self._after_missing_luns()
+
+    def _beside_an_unfit_peer(self) -> None:
+        node = self._node
+        situation = (node.server(), node.peer_health)
+        if situation != self._situation and node.peer_health in (BAD, DEGRADED):
+            for name in self._crashes(cluster.cib(directly)):
+                _clear(name, f"{node.other} could not serve clients")
+        self._situation = situation
+
+    def _in_a_crash_loop(self) -> None:
+        now = self._node.now
+        if now - self._cleared_at > _CALM:
+            self._pause = _FIRST_PAUSE
+        if self._node.server():
+            self._served_at = now
+            self._next_crash_loop = now + self._pause
+        elif self._next_crash_loop <= now < self._served_at + _CALM:
+            self._next_crash_loop = now + self._pause
+            if names := self._crashes_without_a_node():
+                for name in names:
+                    _clear(name, f"no node is left for {SERVER}")
+                self._cleared_at = now
+                self._pause = min(2 * self._pause, _LONGEST_PAUSE)
+
+    def _crashes_without_a_node(self) -> list[str]:
+        server = cluster.status(directly)["resources"].get(SERVER)
+        if not server or server["active"] or server["held"]:
+            return []
+        root = cluster.cib(directly)
+        is_placed = any(one.target == SERVER for one in cluster.simulated(directly, root))
+        return [] if is_placed else self._crashes(root)
+
+    def _crashes(self, root: ET.Element) -> list[str]:
+        # Without a failure-timeout the site wants failures left to its operators.
+        if not obstacles.failure_timeout(root):
+            return []
+        own = root.iterfind(f"status/node_state[@uname='{self._node.name}']/transient_attributes//nvpair")
+        return [name for pair in own if (name := pair.get("name", "")).startswith(_CRASHES)]
+
+    def _after_missing_luns(self) -> None:
+        """After a power failure the array may be slower than its servers, and nothing else is wrong with them."""
+        node = self._node
+        if node.has_volume() or not node.is_fit or node.now < self._next_delayed:
+            return
+        self._next_delayed = node.now + _DELAYED_INTERVAL
+        for mark in _AGENT_STATE.glob("*.delayed"):
+            name = f"fail-count-{mark.stem}#start_0"
+            # Without a count the start is still under way.
+            if attributes.asked(directly, name) not in ("", "0"):
+                _clear(name, "all LUNs are there")
+                mark.unlink(missing_ok=True)
+
+
+def _clear(name: str, why: str) -> None:
+    print(f"{why}: clearing {name}", flush=True)
+    # No cleanup: that takes the resource from the node's executor for a moment, which a start must not meet.
+    run(directly, ["attrd_updater", "--delete", "--name", name])

@@ -1,0 +1,102 @@
+"""The monitor's part in fencing: proving that the peer could be fenced, and finishing a reboot of it."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from hadb_core import files
+from hadb_core.effects import cluster
+from hadb_core.errors import HadbError
+from hadb_core.monitor import reach
+from hadb_core.monitor.node import Node
+from hadb_core.pacemaker import cib_holds
+from hadb_core.process import directly, run
+from hadb_core.status import headline
+
+ATTRIBUTE, PROVEN = "hadb-can-fence", "yes"
+_TEST_INTERVAL = 4  # s
+_TEST_TIMEOUT = 20  # s
+_PROOF_LIFETIME = 10  # s
+# fence_hadb leaves its options there until the node that it has powered off is on again.
+_PENDING_POWER_ON = Path("/var/lib/hadb")
+_PENDING_LIFETIME = 900  # s; a node that has been off for longer may be off on purpose
+_POWER_ON_TRIES, _POWER_ON_INTERVAL = 12, 10
+
+
+class FenceTest:
+    """While the active node reports lost LUNs, tries the devices that would fence it.
+
+    Pacemaker's own monitor of a device is up to a minute old.
+    """
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._proven_at = -math.inf
+
+    @property
+    def is_proven(self) -> bool:
+        """Whether all devices of one fencing level have answered in the last few seconds."""
+        return self._node.now - self._proven_at < _PROOF_LIFETIME
+
+    def run(self) -> None:
+        """Work for ever."""
+        node = self._node
+        while True:
+            if node.failover_after and node.peer.storage == reach.LOST and not node.has_volume():
+                with contextlib.suppress(HadbError):
+                    self._proven_at = node.now if self._can_fence() else -math.inf
+                time.sleep(_TEST_INTERVAL - 1)
+            time.sleep(1)
+
+    def _can_fence(self) -> bool:
+        state, target = cluster.status(directly), self._node.other
+        levels = cluster.cib(directly).iterfind(f"configuration/fencing-topology/*[@target='{target}']")
+        ways = [level.get("devices", "").split(",") for level in levels]
+        ways = ways or [[device] for device in headline.fences(state, target)]
+        return any(all(self._answers(device, state) for device in way) for way in ways)
+
+    def _answers(self, device: str, state: Mapping[str, Any]) -> bool:
+        resource = state["resources"].get(device)
+        if not resource or not resource["active"] or resource["failed"]:
+            return False
+        # The fencer tries a device only on the node where it is started.
+        if resource["node"] != self._node.name:
+            return True
+        argv = ["stonith_admin", f"--query={device}", f"--timeout={_TEST_TIMEOUT}"]
+        return run(directly, argv, answers=range(256), timeout=2 * _TEST_TIMEOUT).code == 0
+
+
+def finish_reboot(node: Node) -> None:
+    """Power the peer on, where this node lost its own power in the middle of rebooting it."""
+    now = time.time()
+    booted = now - time.monotonic()
+    for note in _PENDING_POWER_ON.glob("power-on-*"):
+        written = files.changed(note) / 1e9
+        if written >= booted:
+            continue
+        with contextlib.suppress(HadbError, OSError):
+            if now - written < _PENDING_LIFETIME and not _is_held(node.other):
+                _power_on(files.text(note))
+        note.unlink(missing_ok=True)
+        files.sync(_PENDING_POWER_ON)
+
+
+def _is_held(name: str) -> bool:
+    holds = cib_holds.held(cluster.last_cib(directly)[0])
+    return any(hold.node == name and hold.code in ("standby", "maintenance") for hold in holds)
+
+
+def _power_on(options: str) -> None:
+    # Again and again, because a slow BMC may cut the power only after the first time.
+    for _ in range(_POWER_ON_TRIES):
+        with contextlib.suppress(HadbError):
+            run(directly, ["fence_hadb"], stdin=f"{options}action=on\n")
+        with contextlib.suppress(HadbError):
+            if cluster.status(directly)["cluster"]["with_quorum"]:
+                return
+        time.sleep(_POWER_ON_INTERVAL)

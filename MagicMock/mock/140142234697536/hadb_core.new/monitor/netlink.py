@@ -1,0 +1,91 @@
+"""Asking the kernel for addresses and connections, without a program and without all of ``/proc/net/tcp``.
+
+See netlink(7), rtnetlink(7) and sock_diag(7).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ipaddress
+import os
+import socket
+import struct
+from collections.abc import Iterator
+
+from hadb_core.monitor.packets import Connection
+
+_HEADER = struct.Struct("=IHHII")
+_ERROR, _DONE = 2, 3
+_DUMP_REQUEST = 0x301
+_RTM_GETADDR = 22
+_ADDRESS_MESSAGE = struct.Struct("=BBBBI")
+_ATTRIBUTE = struct.Struct("=HH")
+_IFA_ADDRESS, _IFA_LOCAL = 1, 2
+_NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY = 4, 20
+_DIAG_REQUEST = struct.Struct("=BBxxI")
+_SOCKET_ID = struct.Struct("!HH16s16s12x")
+_SOCKET_ID_OFFSET = 4
+# TCP states by their numbers: all with a client that may wait, so not TIME_WAIT, CLOSE and LISTEN.
+_WITH_A_CLIENT = sum(1 << state for state in (1, 3, 4, 5, 8, 9, 11))
+
+
+def addresses(nic: str) -> list[str]:
+    """Return the addresses on a NIC; none where there is no such NIC."""
+    try:
+        index = socket.if_nametoindex(nic)
+    except OSError:
+        return []
+    found = []
+    for message in _dump(socket.NETLINK_ROUTE, _RTM_GETADDR, bytes(_ADDRESS_MESSAGE.size)):
+        if _ADDRESS_MESSAGE.unpack_from(message)[-1] == index:
+            values = dict(_attributes(message[_ADDRESS_MESSAGE.size :]))
+            found.append(str(ipaddress.ip_address(values.get(_IFA_LOCAL) or values[_IFA_ADDRESS])))
+    return found
+
+
+def connections(port: int) -> Iterator[Connection]:
+    """Yield the TCP connections to a local port, also those that are being closed."""
+    for family in (socket.AF_INET, socket.AF_INET6):
+        request = _DIAG_REQUEST.pack(family, socket.IPPROTO_TCP, _WITH_A_CLIENT)
+        # A kernel without IPv6 knows no such family.
+        with contextlib.suppress(FileNotFoundError):
+            for message in _dump(
+                _NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, request + _SOCKET_ID.pack(port, 0, b"", b"")
+            ):
+                own_port, client_port, own, client = _SOCKET_ID.unpack_from(message, _SOCKET_ID_OFFSET)
+                yield Connection(_text(family, own), own_port, _text(family, client), client_port)
+
+
+def _text(family: int, packed: bytes) -> str:
+    if family == socket.AF_INET:
+        return socket.inet_ntoa(packed[:4])
+    text = socket.inet_ntop(family, packed)
+    # A server that listens on both protocols has its IPv4 clients as mapped addresses.
+    return text.removeprefix("::ffff:") if "." in text else text
+
+
+def _dump(protocol: int, kind: int, request: bytes) -> Iterator[bytes]:
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as kernel:
+        kernel.send(_HEADER.pack(_HEADER.size + len(request), kind, _DUMP_REQUEST, 0, 0) + request)
+        while True:
+            data, offset = kernel.recv(1 << 16), 0
+            while offset < len(data):
+                length, answer, *_ = _HEADER.unpack_from(data, offset)
+                payload = data[offset + _HEADER.size : offset + length]
+                if answer in (_ERROR, _DONE):
+                    if code := -struct.unpack_from("=i", payload)[0]:
+                        raise OSError(code, os.strerror(code))
+                    return
+                yield payload
+                offset += _aligned(length)
+
+
+def _attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
+    while data:
+        length, kind = _ATTRIBUTE.unpack_from(data)
+        yield kind, data[_ATTRIBUTE.size : length]
+        data = data[_aligned(length) :]
+
+
+def _aligned(length: int) -> int:
+    return (length + 3) & ~3

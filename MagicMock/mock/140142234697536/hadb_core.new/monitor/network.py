@@ -1,0 +1,208 @@
+"""Whether this node reaches the client network: its NIC has a carrier, and a witness answers.
+
+Witnesses are the hosts that the pillar names, else the gateways, else any neighbour that has answered either node.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ipaddress
+import json
+import math
+import time
+from collections import deque
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from hadb_core.errors import HadbError
+from hadb_core.findings import Finding, finding
+from hadb_core.monitor import netlink, packets
+from hadb_core.monitor.node import Node
+from hadb_core.notices import NO_GATEWAY, TOLD
+from hadb_core.process import directly, run
+
+_NICS = Path("/sys/class/net")
+# A switch with Dynamic ARP Inspection shuts a port down at 15 a second. ocf:hadb:address sends one more for each VIP.
+PACKETS_PER_LOOK = 3
+_WITNESSES, _CANDIDATES = 4, 32
+_SURVEY_INTERVAL, _URGENT_SURVEY_INTERVAL = 60, 5  # s
+_REMIND = 30  # s after a VIP has arrived
+
+
+class Segment:
+    """The VIPs of one address family on one NIC; both nodes know it by its first VIP's ``name``."""
+
+    def __init__(self, node: Node, name: str, nic: str) -> None:
+        self.name, self.nic = name, nic
+        self.vips: list[str] = []
+        self.configured: list[str] = []
+        self.witnesses: list[str] = []
+        self._node = node
+        self._has_carrier = True
+        self._required: list[str] = []
+        self._candidates: list[str] = []
+        self._unasked: deque[str] = deque()
+        self._alive: dict[str, float] = {}
+        self._witnessed_at = node.now
+        self._was_witnessed = False
+        self._surveyed_at = -math.inf
+        self._held: deque[str] = deque()
+        self._reminders: deque[tuple[str, str]] = deque()
+        self._remind_until = 0.0
+        self._rivals: dict[str, str] = {}
+
+    @property
+    def silent(self) -> float:
+        """For how many seconds no witness has answered."""
+        return self._node.now - self._witnessed_at
+
+    @property
+    def is_measured(self) -> bool:
+        """Whether a witness has ever answered, or neither node knows one and the carrier is all there is."""
+        is_blind = self._surveyed_at >= 0 and self._has_carrier and not (self.witnesses or self._of_peer())
+        return self._was_witnessed or is_blind
+
+    def finding(self) -> Finding | None:
+        """Return that the network is lost, or only the way to routed clients."""
+        if self.silent < TOLD:
+            return None
+        silent_hosts = ", ".join(sorted(self.witnesses))
+        if self._has_carrier and any(self._node.now - at < TOLD for at in list(self._alive.values())):
+            found = f"{silent_hosts} does not answer on interface {self.nic}, so the clients behind it are cut off"
+            return finding(
+                NO_GATEWAY, found, f"repair that host, or name others in hadb:vips:{self.name}:witnesses"
+            )
+        why = f"no answer from {silent_hosts}" if self._has_carrier else "no carrier"
+        found = f"the client network on interface {self.nic} is lost ({why})"
+        return finding(
+            "network-lost", found, f"`ip link show {self.nic}` there, then its cable, switch and VLAN"
+        )
+
+    def conflicts(self) -> Iterator[Finding]:
+        """Yield the VIPs of this node that another host answers for."""
+        for vip, mac in sorted(self._rivals.items()):
+            yield finding(
+                "vip-conflict", f"another host ({mac}) answers for the VIP {vip}", "take it from that host"
+            )
+
+    def run(self) -> None:
+        """Work for ever."""
+        while True:
+            self.look()
+            time.sleep(1)
+
+    def look(self) -> None:
+        """Send :data:`PACKETS_PER_LOOK` packets at most: one to a witness, the others as they are needed."""
+        self._has_carrier = _attribute(_NICS / self.nic / "carrier") == "1"
+        on_nic = netlink.addresses(self.nic)
+        self._follow_vips([vip for vip in self.vips if vip in on_nic and ":" not in vip])
+        sent = self._remind() or self._look_for_rival()
+        is_urgent = not self.witnesses or self.silent > 2
+        if self._node.now - self._surveyed_at >= (_URGENT_SURVEY_INTERVAL if is_urgent else _SURVEY_INTERVAL):
+            self._survey(on_nic)
+        # Never from a VIP: it may have moved by the time the question is sent.
+        vips = {address for address, _ in self._node.vips.values()}
+        source = next((one for one in on_nic if ":" not in one and one not in vips), "")
+        self._ask_hosts(PACKETS_PER_LOOK - sent, source)
+
+    def _follow_vips(self, held: list[str]) -> None:
+        if set(held) - set(self._held):
+            self._remind_until = self._node.now + _REMIND
+        if set(held) != set(self._held):
+            self._held = deque(held)
+            self._reminders.clear()
+            self._rivals = {}
+
+    def _remind(self) -> int:
+        """Ask neighbours from the VIPs, which updates their caches also where gratuitous ARP is dropped."""
+        if self._node.now >= self._remind_until:
+            return 0
+        if not self._reminders:
+            self._reminders.extend((vip, host) for host in self._alive for vip in self._held)
+        count = min(PACKETS_PER_LOOK - 1, len(self._reminders))
+        for vip, host in (self._reminders.popleft() for _ in range(count)):
+            # The answer to the one before may have taken half a second.
+            if vip in netlink.addresses(self.nic):
+                packets.neighbours(self.nic, [host], vip)
+        return count
+
+    def _look_for_rival(self) -> int:
+        if not self._held:
+            return 0
+        self._held.rotate()
+        vip = self._held[0]
+        mac = packets.neighbours(self.nic, [vip]).get(vip)
+        rivals = {one: other for one, other in self._rivals.items() if one != vip}
+        if mac and mac not in map(_attribute, _NICS.glob("*/address")):
+            rivals[vip] = mac
+        self._rivals = rivals
+        return 1
+
+    def _ask_hosts(self, count: int, source: str) -> None:
+        now = self._node.now
+        if not self._unasked and self.silent > 2:
+            self._unasked.extend(self._candidates)
+        asked = self.witnesses[:1]
+        asked += [self._unasked.popleft() for _ in range(min(count - len(asked), len(self._unasked)))]
+        answers = packets.neighbours(self.nic, set(asked), source)
+        alive = {
+            host: at for host, at in self._alive.items() if host not in asked and host in self._candidates
+        }
+        self._alive = alive | dict.fromkeys(answers, now)
+        proofs = [
+            host for host in asked if host in answers and (host in self._required or not self._required)
+        ]
+        if proofs:
+            self.witnesses = list(dict.fromkeys([*proofs, *self.witnesses]))[
+                : len(self._required) or _WITNESSES
+            ]
+        else:
+            # The peer's count too: a monitor that starts during an outage has none of its own.
+            self.witnesses = [*self.witnesses[1:], *self.witnesses[:1]] or self._of_peer()
+        self._was_witnessed |= bool(proofs)
+        if self._has_carrier and (proofs or not self.witnesses):
+            self._witnessed_at = self._node.now
+
+    def _survey(self, on_nic: list[str]) -> None:
+        """Learn the gateways and neighbours, and begin a round of questions to them."""
+        ours = {str(ipaddress.ip_address(one)) for one in (*on_nic, *self._node.ours, *self.vips)}
+        routes = [one for one in self._ip("route") if one.get("gateway", "") not in ("", *ours)]
+        gateways = [one["gateway"] for one in [one for one in routes if one["dst"] == "default"] or routes]
+        required = list(dict.fromkeys(self.configured or gateways))
+        # A NIC that is down has lost its routes.
+        if set(required) != set(self._required) and (required or self._has_carrier):
+            self._required, self.witnesses = required, list(required)
+        known = (one["dst"] for one in self._ip("neighbour") if "lladdr" in one and one["dst"][:4] != "fe80")
+        others = (host for host in (*self._of_peer(), *self._alive, *known) if host not in ours)
+        self._candidates = list(dict.fromkeys((*self.witnesses, *others)))[:_CANDIDATES]
+        if not self._unasked:
+            self._unasked.extend(self._candidates)
+        self._surveyed_at = self._node.now
+
+    def _of_peer(self) -> list[str]:
+        pairs = (one.partition("=") for one in self._node.peer.witnesses)
+        return [host for name, _, host in pairs if name == self.name]
+
+    def _ip(self, what: str) -> list[dict[str, Any]]:
+        with contextlib.suppress(HadbError, ValueError):
+            family = "-6" if ":" in self.vips[0] else "-4"
+            return list(json.loads(run(directly, ["ip", family, "-json", what, "show", "dev", self.nic]).out))
+        return []
+
+
+def segments(node: Node) -> list[Segment]:
+    """Return the client networks of a node."""
+    found: dict[tuple[str, bool], Segment] = {}
+    for name, (address, nic) in sorted(node.vips.items()):
+        segment = found.setdefault((nic, ":" in address), Segment(node, name, nic))
+        segment.vips.append(str(ipaddress.ip_address(address)))
+        segment.configured += [str(ipaddress.ip_address(host)) for host in node.witnesses.get(name, ())]
+    return list(found.values())
+
+
+def _attribute(path: Path) -> str:
+    """Return a NIC's file in sysfs; that of the carrier cannot be read while the NIC is down."""
+    with contextlib.suppress(OSError):
+        return path.read_text(encoding="ascii").strip()
+    return ""

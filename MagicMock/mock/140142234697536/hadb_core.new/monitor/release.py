@@ -1,0 +1,69 @@
+"""Giving up the LUNs, which gets this node fenced. It cannot be undone, so the peer must be proven able first."""
+
+from __future__ import annotations
+
+import time
+
+from hadb_core.effects import attributes, cluster
+from hadb_core.monitor import fencing, judge, votes
+from hadb_core.monitor.disks import Disks
+from hadb_core.monitor.node import Node
+from hadb_core.notices import TOLD
+from hadb_core.process import directly
+from hadb_core.status import forecast
+
+_AGAIN = 5  # s until multipath is told the same once more
+
+
+class LunRelease:
+    """Ends multipath's wait where only this node has lost its LUNs."""
+
+    def __init__(self, node: Node, disks: Disks) -> None:
+        self._node, self._disks = node, disks
+        self._storage = judge.Storage(node.failover_after)
+        self._is_alone = False
+        self._logged = ""
+
+    def judge(self) -> None:
+        """Compare this node's stall with what the peer has just reported."""
+        self._is_alone = self._storage.gives_up(self._disks.stalled, self._node.peer)
+
+    def act(self) -> None:
+        """Let I/O wait, or fail. May hang with multipathd, and raises HadbError."""
+        if self._disks.stalled < TOLD:
+            self._logged = ""
+            self._disks.queue(True)
+        elif not self._node.has_volume():
+            # Nothing is to be ridden out here, and every LVM command would hang.
+            self._disks.queue(not self._storage.after)
+        elif self._is_alone and self._disks.is_hopeless():
+            if why_not := obstacle(self._node):
+                self._log(f"only this node has lost its LUNs, but it waits for them: {why_not}")
+            # Asking has taken time, in which the paths may have returned.
+            elif self._is_alone and self._disks.stalled >= TOLD:
+                self._log(f"only this node has lost its LUNs: leaving the database to {self._node.other}")
+                self._disks.give_up()
+                time.sleep(_AGAIN)
+
+    def _log(self, line: str) -> None:
+        if line != self._logged:
+            print(line, flush=True)
+        self._logged = line
+
+
+def obstacle(node: Node) -> str:
+    """Return why the peer could not take over at this moment; ``""`` where it could.
+
+    Pacemaker's simulation takes fencing and quorum for granted, so both are asked for besides.
+    """
+    if attributes.asked(directly, fencing.ATTRIBUTE, node.other) != fencing.PROVEN:
+        return f"{node.other} has not shown that it can fence {node.name}"
+    state = cluster.status(directly)
+    if not state["cluster"]["with_quorum"]:
+        return "the cluster has no quorum"
+    if no_vote := votes.missing_vote():
+        return no_vote.found
+    foreseen = forecast.takeover(directly, state, node.other)
+    if foreseen["active"] != node.name:
+        return "Pacemaker does not run the database here"
+    return next((f"{node.other} cannot take over: {one['found']}" for one in foreseen["obstacles"]), "")

@@ -1,0 +1,109 @@
+"""Whether the server on this node commits; and its list of hot pages, saved for whoever starts it after a crash."""
+
+from __future__ import annotations
+
+import os
+import re
+import time
+from pathlib import Path
+
+from hadb_core import files, untrusted
+from hadb_core.database import db_facts
+from hadb_core.errors import CommandFailed, HadbError
+from hadb_core.findings import Finding, finding
+from hadb_core.monitor import commits
+from hadb_core.monitor.node import Node
+from hadb_core.monitor.session import Session
+from hadb_core.notices import TOLD
+
+_INTERVAL = 2  # s
+_FIRST_DUMP = 60  # s after the start
+# A dump walks the whole buffer pool under its mutex, so a larger pool is dumped less often.
+_DUMP_INTERVAL, _LONGEST_DUMP_INTERVAL, _DUMP_BYTES = 300, 3600, 16 << 30
+_FULL = 1 << 20  # bytes
+# Errors of the server itself; those of its client begin with 2, and 1053 and 1927 say that the session has ended.
+_ANSWERED = re.compile(r"ERROR (?!1053|1927|4031)[13-9]\d{3}")
+_BUFFER_POOL = """SELECT @@innodb_buffer_pool_dump_at_shutdown + 0, @@innodb_buffer_pool_size;
+SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_load_status'"""
+
+
+class Server:
+    """Asks the server every few seconds. It only reports: restarting a server is Pacemaker's business."""
+
+    def __init__(self, node: Node) -> None:
+        self.release = ""
+        self._node = node
+        self._session = Session(node.database["socket"])
+        self._commits = commits.Commits()
+        self._findings: list[Finding] = []
+        self._known = 0
+        self._next_probe = self._next_dump = node.now
+
+    def findings(self) -> list[Finding]:
+        """Return what is wrong with the server."""
+        # A server that has just started owes nothing for the time before.
+        if self._node.server() in (0, self._known) and self._node.now - self._next_probe >= TOLD:
+            return [finding("server-silent", "the server does not answer", "see its error log")]
+        return self._findings
+
+    def run(self) -> None:
+        """Work for ever."""
+        node = self._node
+        while True:
+            if (server := node.server()) != self._known:
+                self._follow(server)
+            elif server:
+                if node.now >= self._next_probe and self._answers():
+                    self._next_probe = node.now + (0 if self._commits.is_waiting else _INTERVAL)
+            elif not node.is_mounted():
+                self._next_probe = node.now + _INTERVAL
+            time.sleep(1)
+
+    def _follow(self, server: int) -> None:
+        # Not at once: a server that has just started has clients to serve.
+        self._next_probe = self._node.now + _INTERVAL
+        self._next_dump = self._node.now + _FIRST_DUMP
+        self._known, self._findings, self.release = server, [], ""
+        self._commits = commits.Commits()
+        self._session.close()
+
+    def _answers(self) -> bool:
+        try:
+            self._findings = self._look()
+        except (HadbError, OSError, ValueError, LookupError) as error:
+            self._session.close()
+            why = error.err if isinstance(error, CommandFailed) else str(error)
+            if isinstance(error, CommandFailed) and not _ANSWERED.search(why):
+                return False
+            self._findings = [
+                finding("server-refuses", f"the server refuses root: {why}", "see its error log")
+            ]
+        return True
+
+    def _look(self) -> list[Finding]:
+        node, sample = self._node, self._session.sample()
+        self.release = sample.version.split()[0]
+        processes = self._session.processes() if self._commits.needs_processes(sample) else []
+        stall = self._commits.look(node.now, sample, processes)
+        if node.now >= self._next_dump:
+            self._save_hot_pages()
+        # The one connection above the limit is for the resource agent and for an administrator.
+        if sample.connections >= sample.max_connections:
+            self._session.close()
+        found = [stall] if stall else []
+        if files.room(node.mount_point) < _FULL:
+            found = [
+                finding("volume-full", f"{node.mount_point} is full", "free space, or see docs/howto/grow.md")
+            ]
+        notes = (untrusted.text(Path(node.database["datadir"], name)) for name in db_facts.UPGRADE_FILES)
+        return [*found, *commits.of_server(sample, next(filter(None, notes), ""), os.cpu_count() or 1)]
+
+    def _save_hot_pages(self) -> None:
+        (is_wanted, size), (_, loading) = self._session.rows(_BUFFER_POOL)
+        # Half a list must not replace the one that is still being loaded.
+        if loading.startswith("Load"):
+            return
+        if is_wanted == "1":
+            self._session.rows("SET GLOBAL innodb_buffer_pool_dump_now = ON")
+        interval = _DUMP_INTERVAL * max(1, int(size) / _DUMP_BYTES)
+        self._next_dump = self._node.now + min(interval, _LONGEST_DUMP_INTERVAL)

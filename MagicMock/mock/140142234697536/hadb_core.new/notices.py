@@ -1,0 +1,74 @@
+"""The node attributes of hadb's services, and how they carry findings: ``[code] found; remedy``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from hadb_core.findings import WARNING, Finding, finding
+
+# Private attributes with findings: whether a node could run the database, the service, and the backups.
+FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
+WELL, FIT = "ok", "fit"
+# The attributes that a rule in the CIB reads, and their values.
+HEALTH, PEER_HEALTH = IN_THE_CIB = ("hadb-health", "hadb-peer-health")
+GOOD, DEGRADED, BAD = "good", "degraded", "bad"
+# The settings of hadb-monitor.service and hadb-log.service.
+OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
+OF_COROSYNC = "/etc/corosync/corosync.conf"
+MEASURED = ("storage-stalled", "network-lost", "network-unsteady")
+"""What keeps a node from taking over, and takes the monitor's watching over time to find."""
+NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
+TOLD = 7
+"""Seconds that an outage has lasted when it is reported."""
+_NOTICE = re.compile(r"(?:\[([a-z-]+)\] )?(.*?)(?:; (.*))?", re.DOTALL)
+_NEXT_NOTICE = re.compile(r" (?=\[[a-z-]+\] )")
+_LONGEST = 400
+
+
+NO_ARCHIVER = finding(
+    "archive-stopped",
+    "hadb-log.service does not report, so backups are not watched and binlogs not archived",
+    "`systemctl status hadb-log` on the active node; `state.apply hadb` starts it",
+)
+
+
+def no_monitor(node: str) -> Finding:
+    """Return that a node's monitor reports nothing."""
+    return finding(
+        "monitor-stopped",
+        f"hadb-monitor.service on {node} does not report, so lost LUNs or a lost client network move nothing",
+        f"`systemctl status hadb-monitor` on {node}; `state.apply hadb` starts it",
+    )
+
+
+def is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:
+    """Return whether a finding of the passive node keeps it from taking over."""
+    if of_passive.code == NO_GATEWAY:
+        return all(one.code != NO_GATEWAY for one in of_active)
+    return of_passive.severity != WARNING
+
+
+def written(*found: Finding | None) -> str:
+    """Return an attribute's value: one line, without the quotes that ``attrd_updater`` puts around it."""
+    lines = (f"[{one.code}] {_plain(one.found)}; {one.remedy}" for one in found if one)
+    return " ".join(lines).replace('"', "'") or WELL
+
+
+def _plain(found: str) -> str:
+    """Return another program's words so that they cannot pass for a remedy or a further finding."""
+    return " ".join(found.translate(str.maketrans(";[]", ",()")).split())[:_LONGEST]
+
+
+def read(said: str) -> list[Finding]:
+    """Return the findings in an attribute's value. A node of release 0.1.0 sends no code."""
+    if said in ("", WELL, FIT):
+        return []
+    matches = filter(None, map(_NOTICE.fullmatch, _NEXT_NOTICE.split(said)))
+    return [finding(parts[1] or "not-ready", parts[2], parts[3] or "") for parts in matches]
+
+
+def value(said: str) -> str:
+    """Return the value in ``attrd_updater --query``'s answer for one node, ``""`` when there is none."""
+    found = re.search(r'\bvalue="([^"]*)"', said)
+    return found[1] if found and found[1] != "(null)" else ""

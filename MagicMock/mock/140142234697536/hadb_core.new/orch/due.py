@@ -1,0 +1,57 @@
+"""Is there anything left to do on a cluster? What both nodes tell at once answers that for all steps of a run. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from hadb_core.orch import first_look, preflight, proofs
+
+_PREFLIGHT = ("system", "luns", "configuration", "bmc", "cipher_zero")
+_BUILT = ("volume", "membership", "cluster", "fencing", "reservations", "placement")
+_PROOFS = (*_BUILT, "clients")
+TOPICS = tuple(dict.fromkeys((*_PREFLIGHT, *(topic for proof in _BUILT for topic in proofs.TOPICS[proof]))))
+"""What to ask both nodes for; ``clients`` they add by themselves where the database runs."""
+QUESTIONS = ("corosync.authkey_fingerprint", "corosync.pending")
+"""What the steps ask that are never left out."""
+
+
+def older(versions: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return the first node that does not work with the master's own code, ``""`` where both do.
+
+    versions
+        ``{node: what hadb.version returned there}``.
+    """
+    return next(
+        (
+            f"{node} has other modules than the master"
+            for node, version in versions.items()
+            if version["outdated"] or first_look.stale(node, version)
+        ),
+        "",
+    )
+
+
+def lacking(document: Mapping[str, Any], facts: Mapping[str, Any]) -> str:
+    """Return the first thing that does not hold, ``""`` where the cluster is whole.
+
+    document, facts
+        As in :func:`hadb_core.orch.preflight.check`; the facts hold :data:`TOPICS`, and ``clients`` where the database runs.
+    """
+    unproven = (finding for proof in _PROOFS for finding in proofs.prove(proof, document, facts))
+    return next((str(finding) for finding in (*unproven, *preflight.check(document, facts))), "")
+
+
+def predicted(found: Mapping[str, Any]) -> str:
+    """Return the first state that would change something, with its node, ``""`` where none would.
+
+    found
+        ``{node: what state.sls returned in test mode}``.
+    """
+    for node, states in found.items():
+        if not isinstance(states, Mapping):
+            return f"{node}: {states}"
+        for state in states.values():
+            if state["result"] is not True or state["changes"]:
+                return f"{node}: {state.get('__id__') or state['name']}"
+    return ""

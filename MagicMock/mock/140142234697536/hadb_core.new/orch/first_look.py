@@ -1,0 +1,120 @@
+"""What a new or upgraded site lacks before anything of hadb can work, each told by its cause."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from hadb_core import VERSION
+from hadb_core.findings import MINION, Finding
+
+# What the master itself works with; it has no use for the other modules, and some sites keep them off it.
+_MASTERS = re.compile(r"utils/hadb_|(modules|states|runners)/(hadb\w*|corosync)\.py$")
+
+
+def older(outdated: Collection[str], environment: str = "base") -> str:
+    """Return that the master's own copy of hadb is older than its file server's, ``""`` when it is not.
+
+    outdated
+        ``hadb.version(code)["outdated"]`` of the master itself: ``["modules/halvm.py", ...]``.
+
+    >>> older(["modules/halvm.py"])
+    ''
+    """
+    names = sorted(name for name in outdated if _MASTERS.match(name))
+    if not names:
+        return ""
+    more = f" and {len(names) - 1} more" if len(names) > 1 else ""
+    where = "" if environment == "base" else f" saltenv=base,{environment}"
+    return (
+        f"the master's own copy of hadb is older than the formula in its file_roots ({names[0]}{more}). "
+        f"What to do: `salt-run saltutil.sync_all{where}`, then run this again"
+    )
+
+
+def stale(node: str, version: Mapping[str, Any]) -> Finding | None:
+    """Return the finding that a minion works with other code than it was given, if it does.
+
+    version
+        What ``hadb.version`` returned there, after the sync.
+    """
+    # A module from before this was told is older itself.
+    parts = version.get("stale", ["hadb"])
+    if version["core"] == VERSION and not parts:
+        return None
+    packaged = "/saltext/" in version.get("module_path", "")
+    first = (
+        f"install the master's package of hadb on {node}, then "
+        if packaged and version["core"] != VERSION
+        else ""
+    )
+    older = f"hadb {version['core']}" + (f" with older {', '.join(parts)}" if parts else "")
+    return Finding(
+        node,
+        MINION,
+        f"hadb {VERSION}, as on the master",
+        f"{older} in the minion's memory",
+        f"{first}`systemctl restart salt-minion` on {node}; the database goes on",
+    )
+
+
+def no_pillar(pillar: Mapping[str, Any], minion: str, master: bool, unreadable: Collection[str] = ()) -> str:
+    """Return why there is no hadb pillar here, ``""`` when there is one.
+
+    pillar
+        What Salt has compiled for ``minion``.
+    master
+        Whether that is the master's own, as its orchestrations have it.
+    unreadable
+        Files that the master's user cannot read.
+
+    >>> no_pillar({"hadb": {}}, "db1", False)
+    ''
+    """
+    if pillar.get("_errors"):
+        # The lines after the first quote the pillar, passwords too.
+        why = str(pillar["_errors"][0]).partition("\n")[0]
+        return f"Salt cannot render the pillar of {minion}: {why}. What to do: the master's log has the line; correct the pillar"
+    if "hadb" in pillar:
+        return ""
+    who = "the master" if master else f"minion {minion}"
+    told = f"{who} has no hadb pillar"
+    if unreadable:
+        return f"{told}: Salt's user cannot read {', '.join(sorted(unreadable))}. What to do: `chown` or `chmod` it"
+    if master:
+        return (
+            f"{told} of its own. What to do: name the cluster by one of its minions, as in `salt-run hadb.check db1` and "
+            "`salt-run state.orchestrate hadb.orch pillar='{hadb_cluster: db1}'`; or give it the nodes' pillar: in the pillar's "
+            "top.sls, below `base:`, add `'*_master': [hadb]`"
+        )
+    return f"{told}. What to do: in the pillar's top.sls, below `base:`, add `'{minion}': [hadb]`, with the file that the nodes get"
+
+
+def no_formula(name: str, environments: Collection[str], wanted: str = "base") -> tuple[str, str]:
+    """Return why the formula's own files cannot be read, and what to do.
+
+    name
+        The file that was asked for, below ``salt://``.
+    environments
+        The Salt environments whose file server lists it.
+    wanted
+        The one in which it was looked for.
+
+    >>> no_formula("hadb/parameters/defaults.yaml", ["dev", "prod"])[0]
+    "the hadb formula is in the Salt environments dev, prod, not in 'base'"
+    """
+    if wanted in environments:
+        return (
+            f"Salt's master cannot read salt://{name}",
+            "make the formula's folder readable for the master's user: `chmod -R a+rX`",
+        )
+    if environments:
+        return (
+            f"the hadb formula is in the Salt environments {', '.join(sorted(environments))}, not in '{wanted}'",
+            f"write `saltenv: {max(environments)}` under hadb in the pillar",
+        )
+    return (
+        f"Salt's master has no file salt://{name}",
+        f"add the formula's folder to file_roots:{wanted} and make it readable for the master's user",
+    )

@@ -1,0 +1,346 @@
+"""What must hold before anything is changed: a pure function of the document and both nodes' facts.
+
+The facts are what ``hadb.facts`` returns on each node. A topic that could not be read is
+``{"error": text}`` there and becomes a finding: unknown is never taken for absent.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from hadb_core.errors import Refused
+from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
+from hadb_core.pillar import interfaces
+from hadb_core.pillar.document import digest, peer_of
+from hadb_core.storage import reservation
+from hadb_core.storage.block_lun import stage
+from hadb_core.storage.storage_plan import staying
+
+Document = Mapping[str, Any]
+Facts = Mapping[str, Mapping[str, Any]]
+
+# Clock skew that confuses nobody reading two logs side by side; the clocks are read within about a second.
+MAX_SKEW = 10.0
+# First releases with the fixes for the 2025 master and minion holes (CVE-2025-22236 and others,
+# CVE-2025-62349); the 3007 line is no longer maintained since 2026-07-31.
+SALT_FLOOR = {3006: (3006, 17), 3007: (3007, 9)}
+
+
+def check(document: Document, facts: Facts) -> list[Finding]:
+    """Return what has to be put right before anything is changed; empty means go.
+
+    document
+        The merged document, already valid.
+    facts
+        ``{node: {topic: ...}}`` with the topics ``system``, ``luns``, ``bmc``, ``cipher_zero``, ``reservations``,
+        ``configuration`` and ``settings`` (any may be missing, then it is not looked at); a node that could not tell
+        has ``minion`` instead, or is missing.
+    """
+    found = absent(document["nodes"], facts)
+    found += [unreadable(node, topic, topic, value) for node, known in facts.items()
+              for topic, value in known.items()
+              if is_error(value) and topic != MINION and not (topic == "cipher_zero" and _lets_nobody_in(known))]
+    usable = {
+        node: {topic: value for topic, value in known.items() if not is_error(value)}
+        for node, known in facts.items()
+    }
+    checks: tuple[Callable[[Document, Facts], Iterator[Finding]], ...] = (
+        _identity,
+        _versions,
+        _clocks,
+        _interfaces,
+        _firewalls,
+        _vips_free,
+        _ids,
+        _same_luns,
+        _lun_contents,
+        _bmcs,
+        _reserved,
+        _configuration,
+        _settings,
+    )
+    return found + [finding for one in checks for finding in one(document, usable)]
+
+
+def open_questions(facts: Facts) -> list[str]:
+    """Return what nobody could look at yet, because the programs for it come with the build."""
+    if not any(known.get("bmc", {}).get("not_installed") for known in facts.values()):
+        return []
+    return [
+        "the BMCs, and whether the server takes its settings: ipmitool and the server are not installed yet. "
+        "`salt-run hadb.deploy` installs them, and stops before it touches a LUN where one of these is wrong"
+    ]
+
+
+def lasting(document: Document, facts: Facts) -> Iterator[Finding]:
+    """Yield what of the preflight has to hold for ever: names, the pillar, versions, clocks, and that clients get in on either node."""
+    for one in (_identity, _versions, _clocks, _interfaces, _links, _firewalls):
+        yield from one(document, facts)
+
+
+def _systems(facts: Facts) -> Iterator[tuple[str, Mapping[str, Any]]]:
+    for node, known in facts.items():
+        if "system" in known:
+            yield node, known["system"]
+
+
+def _identity(document: Document, facts: Facts) -> Iterator[Finding]:
+    wanted = digest(document)
+    for node, system in _systems(facts):
+        if system["hostname"] != node:
+            yield Finding(
+                node,
+                "name",
+                f"host name {node}",
+                system["hostname"],
+                "the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
+            )
+        if system["digest"] != wanted:
+            yield Finding(
+                node,
+                "pillar",
+                f"the pillar that the master has (fingerprint {wanted})",
+                system["digest"],
+                "give both nodes and the master ('*_master' in top.sls) the same hadb pillar, then `salt '*' saltutil.refresh_pillar`; "
+                "with `pillar_cache` first `salt-run pillar.clear_pillar_cache`",
+            )
+
+
+def _versions(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, system in _systems(facts):
+        version = tuple(int(part) for part in re.findall(r"\d+", system["salt"])[:2]) or (0,)
+        floor = SALT_FLOOR.get(version[0], (3006, 17))
+        if version < floor:
+            yield Finding(
+                node,
+                "salt",
+                f"Salt {'.'.join(map(str, floor))} or newer",
+                system["salt"],
+                "upgrade: older releases have known remote holes",
+            )
+    cores = {system["core"] for _, system in _systems(facts)}
+    if len(cores) > 1:
+        yield Finding(
+            "cluster",
+            "modules",
+            "one version of hadb's modules on both nodes",
+            " and ".join(sorted(cores)),
+            "`salt '*' saltutil.sync_all`, then restart salt-minion on both nodes",
+        )
+
+
+def _clocks(document: Document, facts: Facts) -> Iterator[Finding]:
+    times = {node: system["time"] for node, system in _systems(facts)}
+    if times and max(times.values()) - min(times.values()) > MAX_SKEW:
+        yield Finding(
+            "cluster",
+            "clocks",
+            f"clocks at most {MAX_SKEW:.0f} s apart",
+            f"{max(times.values()) - min(times.values()):.0f} s",
+            "make both nodes follow the same time server",
+        )
+
+
+def _interfaces(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, system in _systems(facts):
+        known, words = system["interfaces"], interfaces.own(document, node)
+        for name, path in interfaces.named(document).items():
+            if words[name] not in known:
+                yield Finding(
+                    node,
+                    "network",
+                    f"the interface {words[name]}",
+                    f"only {', '.join(sorted(known))}",
+                    f"correct {path} or the node's network; where only this node calls it otherwise, write `interfaces: {{{name}: ...}}` under hadb:nodes:{node}",
+                )
+        if known.keys() >= set(words.values()):
+            for fault in system.get("cables", ()):
+                yield Finding(node, "network", "heartbeat interfaces that can be configured", fault["found"], fault["remedy"])
+        for name, vip in document["vips"].items():
+            address, here = ipaddress.ip_address(vip["address"]), known.get(words[vip["interface"]], [])
+            if here and not any(address in ipaddress.ip_interface(one).network for one in here):
+                yield Finding(
+                    node,
+                    "network",
+                    f"{vip['address']} in a network of {words[vip['interface']]}",
+                    ", ".join(here),
+                    f"correct hadb:vips:{name}",
+                )
+
+
+def _links(document: Document, facts: Facts) -> Iterator[Finding]:
+    """Clients reach the virtual addresses on either node; of the cables between the nodes Corosync tells more."""
+    for node, system in _systems(facts):
+        words = interfaces.own(document, node)
+        for name in sorted({words[vip["interface"]] for vip in document["vips"].values()}):
+            if name in system.get("unlinked", ()):
+                yield Finding(
+                    node,
+                    "network",
+                    f"a link at {name}, where clients come in",
+                    "none",
+                    f"`ip link show {name}` there, then its cable and its switch",
+                )
+
+
+def _firewalls(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, system in _systems(facts):
+        for chain, ports in system.get("firewall", {}).items():
+            rules = ", ".join(
+                f"`nft insert rule {chain} {protocol.lower()} dport {number} accept`" for protocol, number in map(str.split, ports)
+            )
+            yield Finding(
+                node,
+                "firewall",
+                f"{', '.join(ports)} to be open",
+                f"the firewall's chain {chain} blocks it",
+                f"{rules}, and the same in the file that loads the firewall at boot",
+            )
+
+
+def _vips_free(document: Document, facts: Facts) -> Iterator[Finding]:
+    """A VIP may be on one of the nodes, or be remembered from when it was; anybody else at it is foreign.
+
+    A node that has not told its hardware addresses could be that somebody.
+    """
+    if len(dict(_systems(facts))) < len(document["nodes"]):
+        return
+    ours = {hardware for _, system in _systems(facts) for hardware in system["hardware"]}
+    for node, system in _systems(facts):
+        for name, vip in document["vips"].items():
+            hardware = system["neighbours"].get(vip["address"])
+            if hardware and hardware not in ours:
+                yield Finding(
+                    node,
+                    "vip",
+                    f"nobody else at {vip['address']}",
+                    f"an answer from {hardware}",
+                    f"free the address or change hadb:vips:{name}:address",
+                )
+
+
+def _ids(document: Document, facts: Facts) -> Iterator[Finding]:
+    user = document["database"]["user"]
+    for node, system in _systems(facts):
+        for kind, name, number in (
+            ("user", user["name"], user["uid"]),
+            ("group", user["group"], user["gid"]),
+        ):
+            seen = system["ids"][kind]
+            if seen["number_of_name"] not in (None, number):
+                yield Finding(
+                    node,
+                    kind,
+                    f"{kind} {name} with id {number}",
+                    f"id {seen['number_of_name']}",
+                    f"set hadb:database:user to the id that both nodes can have, or remove the {kind} where it is unused",
+                )
+            if seen["name_of_number"] not in (None, name):
+                yield Finding(
+                    node,
+                    kind,
+                    f"id {number} free for {kind} {name}",
+                    f"it belongs to {seen['name_of_number']}",
+                    "choose another id under hadb:database:user",
+                )
+
+
+def _same_luns(document: Document, facts: Facts) -> Iterator[Finding]:
+    seen = {
+        node: {lun["wwid"]: lun for lun in known["luns"]} for node, known in facts.items() if "luns" in known
+    }
+    for wanted in staying(document["storage"]["luns"]):
+        wwid, sizes = wanted["wwid"], {}
+        for node, luns in seen.items():
+            if wwid not in luns:
+                yield Finding(
+                    node,
+                    "storage",
+                    f"the LUN {wwid}",
+                    f"only {', '.join(sorted(luns)) or 'no SAN device'}",
+                    "check zoning and LUN masking, rescan the HBA, or correct hadb:storage:luns",
+                )
+                continue
+            sizes[node] = luns[wwid]["size"]
+            if sizes[node] < wanted.get("min_size", 0):
+                yield Finding(
+                    node,
+                    "storage",
+                    f"{wwid} with at least {wanted['min_size']} bytes",
+                    f"{sizes[node]} bytes",
+                    "present a larger LUN or lower min_size",
+                )
+        if len(set(sizes.values())) > 1:
+            yield Finding(
+                "cluster",
+                "storage",
+                f"one size of {wwid} on both nodes",
+                str(sizes),
+                "rescan the LUN on both nodes",
+            )
+
+
+def _lun_contents(document: Document, facts: Facts) -> Iterator[Finding]:
+    wanted = [lun["wwid"] for lun in document["storage"]["luns"]]
+    for node, known in facts.items():
+        if "luns" not in known:
+            continue
+        for lun in known["luns"]:
+            if lun["wwid"] in wanted:
+                try:
+                    stage(lun, document["storage"]["vg"])
+                except Refused as refused:
+                    yield Finding(
+                        node, "storage", f"{lun['wwid']} blank, or ours", refused.reason, refused.remedy
+                    )
+
+
+def _bmcs(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, known in facts.items():
+        peer = peer_of(document, node)
+        yield from unfenceable(node, peer, known.get("bmc", {}))
+        if known.get("cipher_zero", {}).get("refused") is False:
+            yield Finding(
+                node,
+                "fencing",
+                f"the BMC of {peer} to refuse cipher suite 0",
+                "it lets anyone in without a password",
+                "switch cipher suite 0 off in the BMC (`ipmitool lan set 1 cipher_privs ...`); until then anyone on its network can power the node off",
+            )
+
+
+def _lets_nobody_in(known: Mapping[str, Any]) -> bool:
+    """Return whether a finding about the login says already why a BMC told nothing."""
+    return any(unfenceable("", "", known.get("bmc", {})))
+
+
+def _reserved(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, known in facts.items():
+        for wwid, lun in known.get("reservations", {}).items():
+            others = reservation.foreign(lun["keys"], document)
+            if others:
+                yield Finding(
+                    node,
+                    "reservations",
+                    f"nobody but this cluster's nodes registered on LUN {wwid}",
+                    ", ".join(others),
+                    "somebody else reserves this LUN: make sure who, before it is taken away (docs/runbook.md)",
+                )
+
+
+def _configuration(document: Document, facts: Facts) -> Iterator[Finding]:
+    """The cluster's configuration is one document: why it cannot be changed is the same on both nodes."""
+    told = {(one["found"], one["remedy"]): None for known in facts.values() for one in known.get("configuration", ())}
+    for found, remedy in told:
+        yield Finding("cluster", "configuration", "a pillar that this cluster can take", found, remedy)
+
+
+def _settings(document: Document, facts: Facts) -> Iterator[Finding]:
+    """A node's own server was asked; both refuse a setting alike, but for what one of them has not."""
+    told = [fault for known in facts.values() for fault in known.get("settings", ())]
+    for fault in dict.fromkeys(told):
+        nodes = [node for node, known in facts.items() if fault in known.get("settings", ())]
+        yield Finding(nodes[0] if len(nodes) == 1 else "cluster", "settings", "", fault, "")

@@ -1,0 +1,136 @@
+"""Read what ``saltutil.cmd`` brought back: an answer from every minion, or an error that names who failed."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any, NamedTuple
+
+from hadb_core.findings import no_answer
+
+# What the quorum device is called where it is asked like a node.
+DEVICE = "quorum device"
+SILENT = "it did not answer; is its salt-minion running?"
+# For how long a silent minion is waited for: so many times as long as the last one took that has answered, and so many seconds at least.
+_TIMES, _LEAST = 2, 4.0
+# A node that has no cluster to look at answers at once, which says nothing of how long the other one needs.
+_LEAST_ALONE = 15.0
+# What a minion puts before the message of a CommandExecutionError, which hadb's own errors are.
+_REFUSAL = "ERROR: "
+# How tracebacks name hadb's own errors; minions with the modules of 1.0.0 or older answer with those.
+_OURS = re.compile(r"\bhadb_core\.[a-z_.]+(?=[A-Z]\w+(?:: |$))")
+# What Salt answers for a function that the minion does not have.
+_MISSING = re.compile(r"'(\w+\.\w+)' is not available\.")
+
+
+class Read(NamedTuple):
+    """What came back: minion id -> return value, and minion id -> why there is none."""
+
+    found: dict[str, Any]
+    failed: dict[str, str]
+
+
+def read(minions: Iterable[str], returned: Mapping[str, Any]) -> Read:
+    """Tell the answers of ``minions`` from what went wrong; a minion without any answer failed as :data:`SILENT`.
+
+    minions
+        The ids that were asked.
+    returned
+        What ``saltutil.cmd`` returned: it leaves out who did not answer, or says False, depending on Salt's
+        version, and puts the text of an exception where the value belongs.
+    """
+    result = Read({}, {})
+    for minion in minions:
+        answer = returned.get(minion)
+        if not isinstance(answer, Mapping) or "ret" not in answer:
+            result.failed[minion] = SILENT
+        elif answer.get("retcode") or answer.get("failed") or answer.get("success") is False:
+            result.failed[minion] = _reason(answer["ret"])
+        else:
+            result.found[minion] = answer["ret"]
+    return result
+
+
+def in_time(
+    answers: Iterable[Mapping[str, Any] | None], minions: Collection[str], passed: Callable[[], float]
+) -> dict[str, Any]:
+    """Return what minions answer until all have, or no more come for too long.
+
+    answers
+        What comes in, and None whenever nothing does.
+    passed
+        Returns the seconds since they were asked.
+    """
+    found: dict[str, Any] = {}
+    end = math.inf
+    for answer in answers:
+        if answer:
+            found.update(answer)
+            least = _LEAST if any(map(_has_looked, found.values())) else _LEAST_ALONE
+            end = max(least, _TIMES * passed())
+        if len(found) >= len(minions) or passed() > end:
+            break
+    return found
+
+
+def explained(node: str, minion: str, why: str, accepted: Collection[str]) -> dict[str, str]:
+    """Return why a node told nothing and what to do about it: ``{"error": ..., "remedy": ...}``.
+
+    minion
+        Its minion id.
+    why
+        As in :class:`Read`.
+    accepted
+        The minions whose keys the master has accepted; nothing when that could not be found out.
+    """
+    if missing := _MISSING.fullmatch(why):
+        return {
+            "error": f"it has no function {missing[1]}: hadb's modules there are missing or old",
+            "remedy": "`salt-run hadb.check` syncs them; if that does not help, the minion's log says why",
+        }
+    if why != SILENT:
+        return {"error": why, "remedy": ""}
+    if accepted and minion not in accepted:
+        error = f"this master knows no minion '{minion}'"
+        key = "hadb:corosync:quorum_device:minion" if node == DEVICE else f"hadb:nodes:{node}:minion_id"
+        near = sorted(one for one in accepted if _host(one) == _host(minion))
+        if near:
+            return {
+                "error": f"{error}; it has accepted '{near[0]}'",
+                "remedy": f"set {key} to {near[0]}",
+            }
+        remedy = f"`salt-key -a {minion}`; if its id is another one, set {key} to that"
+        return {"error": error, "remedy": remedy}
+    silent = no_answer(node)
+    return {"error": silent.found, "remedy": silent.remedy}
+
+
+def told(failed: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return in one line why nodes did not do what they were asked, with what to do: ``hadb_master.ask``'s ``failed``."""
+    return "; ".join(
+        f"{node}: {why['error']}" + (f". What to do: {why['remedy']}" if why["remedy"] else "")
+        for node, why in sorted(failed.items())
+    )
+
+
+def _has_looked(answer: Mapping[str, Any]) -> bool:
+    """Return False for a failure, and for facts or a status line of a node that sees no cluster."""
+    said = answer.get("ret")
+    if isinstance(said, Mapping) and "cluster" in said:
+        return bool(said["cluster"].get("running"))
+    return not answer.get("retcode") and not str(said).startswith("UNKNOWN")
+
+
+def _host(minion: str) -> str:
+    return minion.partition(".")[0].lower()
+
+
+def _reason(text: Any) -> str:
+    """Return what an exception says: all of it when it is a refusal, else the last line of its traceback."""
+    if str(text).startswith(_REFUSAL):
+        return str(text).removeprefix(_REFUSAL).strip() or "it gave no reason"
+    *ours, said = _OURS.split(str(text).strip())
+    if ours:
+        return said.partition(": ")[2] or said
+    return said.splitlines()[-1].strip() if said else "it gave no reason"

@@ -1,0 +1,99 @@
+"""Fence devices beside the BMCs, ``hadb:nodes:NODE:fencing``: any fence agent, held against what it says about itself."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from hadb_core.pacemaker.cib_primitive import text
+
+# hadb.fencing keeps a file there for each BMC's password, by its address, and for each secret of these devices.
+SECRETS = "/etc/hadb/bmc"
+
+# What agents call the outlet, or the name by which a chassis or a hypervisor knows the machine.
+_TARGET = ("port", "plug")
+_OFF = 2
+
+Document = Mapping[str, Any]
+Fault = dict[str, Any]
+
+
+def others(document: Document, node: str) -> Mapping[str, Any]:
+    """Return the devices beside the BMC that fence a node, by the names that the pillar gives them."""
+    found: Mapping[str, Any] = document["nodes"][node].get("fencing", {})
+    return found
+
+
+def names(document: Document, node: str) -> list[str]:
+    """Return what the cluster calls the devices that fence a node; the BMC's comes first."""
+    bmc = [f"fence-{node}"] if "bmc" in document["nodes"][node] else []
+    return bmc + [f"fence-{node}-{name}" for name in others(document, node)]
+
+
+def parameters(document: Document, node: str, name: str) -> dict[str, str]:
+    """Return a device's parameters for the CIB: each secret as a command that reads it from a file, which only root can."""
+    device = others(document, node)[name]
+    # hadb/fencing/passwords.sls gives the files their names.
+    return _options(device) | {
+        f"{key}_script": f"cat {SECRETS}/{node}-{name}-{key}" for key in device.get("secrets", {})
+    }
+
+
+def question(node: str, device: Mapping[str, Any], known: Collection[str], secrets: Mapping[str, str]) -> str:
+    """Return what an agent reads when it is asked for the power of a node, as Pacemaker gives it its parameters."""
+    given = {**_options(device), **secrets}
+    target = next((key for key in _TARGET if key in known), "")
+    named = {target: node} if target and not given.keys() & set(_TARGET) else {}
+    lines = {"action": "status", "nodename": node, **named, **given}
+    return "".join(f"{key}={value}\n" for key, value in lines.items())
+
+
+def faults(path: str, device: Mapping[str, Any], known: Collection[str]) -> list[Fault]:
+    """Return which parameters the agent does not have, which it would ignore, and which secrets it would take openly only.
+
+    path
+        Where the pillar has the device.
+    known
+        ``parameters`` of :func:`hadb_core.pacemaker.cib_agents.metadata`.
+    """
+    agent = device["agent"]
+    found = []
+    for part in ("options", "secrets"):
+        for key in (key for key in device.get(part, {}) if key not in known):
+            near = difflib.get_close_matches(key, known, 1)
+            remedy = (
+                f"rename `{path}:{part}:{key}` to `{near[0]}`" if near else f"remove `{path}:{part}:{key}`"
+            )
+            found.append(_fault(f"{agent} has no parameter {key}", remedy))
+    for key in (key for key in device.get("secrets", {}) if key in known and f"{key}_script" not in known):
+        why = f"{agent} takes {key} from the cluster's configuration only, which is no place for a secret"
+        remedy = f"use another way to log in, or move `{path}:secrets:{key}` to `options`, where everybody on the nodes can read it"
+        found.append(_fault(why, remedy))
+    return found
+
+
+def answer(path: str, node: str, code: int, said: str) -> list[Fault]:
+    """Return what is wrong with a device by what its agent answered to :func:`question`.
+
+    code
+        Its exit code: 0 for on, 2 for off.
+    said
+        What it printed.
+    """
+    if code == _OFF:
+        wrong = f"{path} says that its machine is off, but {node} is running: it would switch another one"
+        return [_fault(wrong, f"correct `{path}:options`")]
+    if code:
+        lines = [line.strip() for line in said.splitlines() if line.strip()]
+        wrong = f"{path} does not tell the power of {node}: {lines[-1] if lines else f'exit code {code}'}"
+        return [_fault(wrong, f"correct `{path}`, or repair the device")]
+    return []
+
+
+def _options(device: Mapping[str, Any]) -> dict[str, str]:
+    return {key: text(value) for key, value in device.get("options", {}).items()}
+
+
+def _fault(found: str, remedy: str) -> Fault:
+    return {"found": found, "remedy": remedy, "warning": False}

@@ -1,0 +1,181 @@
+"""The fencing devices of the CIB, and what the chosen fence agent means for Pacemaker's time limits."""
+
+from __future__ import annotations
+
+import xml.etree.ElementTree as ET
+from collections.abc import Mapping
+from typing import Any
+
+from hadb_core.pacemaker import cib_devices
+from hadb_core.pacemaker.cib_primitive import primitive, text
+from hadb_core.storage import reservation
+
+# The wrapper that adds the BMC's password from a 0600 file; hadb.fencing installs it.
+IPMITOOL = "/usr/lib/hadb/ipmitool"
+# Seconds for one power command where the pillar does not say. The agents of others share them with all their questions and waits.
+_TIMEOUT, _TIMEOUT_OF_OTHERS = 20, 60
+# Seconds after which fence_hadb gives up a session with a BMC; asking for the power is one, and a patient second one.
+_SESSION = 15 + 30
+RESERVATIONS = "fence-reservations"
+"""The device of the second fencing level, for all nodes."""
+# Seconds for fence_hadb_reservation's commands, some of which may meet a path that has just died.
+_COMMANDS = 60
+# Seconds for a monitor: a slow machine is not a failed one (decision 0022), and nobody waits for it.
+_PATIENCE = 60
+
+
+def properties(document: Mapping[str, Any]) -> dict[str, str]:
+    """Return the cluster properties that follow from ``hadb:fencing`` and the nodes' devices."""
+    fencing = document["fencing"]
+    return {
+        "stonith-enabled": "true",
+        "stonith-timeout": f"{_limits(fencing)['reboot']}s",
+        # fence_hadb itself gives the head start, and only to a rival that is alive (decision 0061).
+        "priority-fencing-delay": f"{0 if gives_head_start(document) else fencing['delay']}s",
+    }
+
+
+def devices(document: Mapping[str, Any], node: str) -> list[ET.Element]:
+    """Return the devices that fence ``node``; see :func:`hadb_core.pacemaker.cib_wanted.wanted` for the document."""
+    bmc = [_bmc(document, node)] if "bmc" in document["nodes"][node] else []
+    return bmc + [_other(document, node, name) for name in cib_devices.others(document, node)]
+
+
+def _bmc(document: Mapping[str, Any], node: str) -> ET.Element:
+    fencing, bmc = document["fencing"], document["nodes"][node]["bmc"]
+    params = {
+        "ip": bmc["address"],
+        "username": bmc["username"],
+        **(_redfish(bmc) if fencing["agent"] == "fence_redfish" else _ipmi(fencing)),
+        **({"system": bmc["system"]} if _ours(fencing) and fencing.get("protocol") == "redfish" else {}),
+        **(_head_start(document, node) if _ours(fencing) else {}),
+    }
+    return _device(document, node, f"fence-{node}", fencing["agent"], params)
+
+
+def _other(document: Mapping[str, Any], node: str, name: str) -> ET.Element:
+    """Return a device beside the BMC.
+
+    Where it comes second, nobody gives the node with the database a head start. So that two nodes that have lost each other and
+    both BMCs do not switch each other off, the first one is switched off later.
+    """
+    params = cib_devices.parameters(document, node, name)
+    if gives_head_start(document) and node == min(document["nodes"]):
+        # A bare time does the same, but is an error in Pacemaker's log each time.
+        params["pcmk_delay_base"] = f"{node}:{document['fencing']['delay']}s"
+    agent = cib_devices.others(document, node)[name]["agent"]
+    return _device(document, node, f"fence-{node}-{name}", agent, params)
+
+
+def _device(document: Mapping[str, Any], node: str, name: str, agent: str, params: Mapping[str, str]) -> ET.Element:
+    fencing, limits = document["fencing"], _limits({**document["fencing"], "agent": agent})
+    every = {
+        **params,
+        "pcmk_host_list": node,
+        "pcmk_host_check": "static-list",
+        "pcmk_reboot_timeout": f"{limits['reboot']}s",
+        "pcmk_off_timeout": f"{limits['off']}s",
+        "pcmk_monitor_timeout": f"{limits['monitor']}s",
+        "pcmk_status_timeout": f"{limits['monitor']}s",
+        **({"pcmk_reboot_action": "off"} if fencing["action"] == "off" else {}),
+    }
+    bounded = {"timeout": limits["monitor"]}
+    operations = {
+        "start": bounded,
+        "stop": bounded,
+        "monitor": {"interval": fencing["monitor_interval"], **bounded},
+    }
+    return primitive(name, ("stonith", "", agent), every, operations)
+
+
+def _ipmi(fencing: Mapping[str, Any]) -> dict[str, str]:
+    return {"lanplus": "1", "cipher": text(fencing["cipher"]), "privlvl": fencing["privlvl"], "ipmitool_path": IPMITOOL}
+
+
+def _redfish(bmc: Mapping[str, Any]) -> dict[str, str]:
+    # Without the machine's own path the agent takes the last one that the BMC lists. BMCs sign their certificates themselves.
+    return {"systems_uri": bmc["system"], "ssl_insecure": "1", "password_script": f"cat {cib_devices.SECRETS}/{bmc['address']}"}
+
+
+def extra_properties(document: Mapping[str, Any]) -> dict[str, str]:
+    """Return the cluster properties that come and go with ``hadb:fencing:reservations``."""
+    # A node that hears that it was fenced, and lives, was lied about: it must not only stop its cluster.
+    return {"fence-reaction": "panic"} if reservation.wanted(document) else {}
+
+
+def reservation_devices(document: Mapping[str, Any]) -> list[ET.Element]:
+    """Return the device of the second fencing level, or nothing. It runs anywhere: the array is everybody's."""
+    if not reservation.wanted(document):
+        return []
+    off, bounded = f"{_COMMANDS + reservation.settle(document)}s", {"timeout": _PATIENCE}
+    params = {
+        "vgname": document["storage"]["vg"],
+        "reservation_keys": reservation.pairs(document),
+        "settle": text(reservation.settle(document)),
+        "pcmk_host_list": " ".join(sorted(document["nodes"])),
+        "pcmk_host_check": "static-list",
+        # A node that nobody switched off is not switched on.
+        "pcmk_reboot_action": "off",
+        "pcmk_reboot_timeout": off,
+        "pcmk_off_timeout": off,
+        "pcmk_monitor_timeout": f"{_PATIENCE}s",
+        "pcmk_status_timeout": f"{_PATIENCE}s",
+    }
+    operations = {"start": bounded, "stop": bounded, "monitor": {"interval": document["fencing"]["monitor_interval"], **bounded}}
+    return [primitive(RESERVATIONS, ("stonith", "", "fence_hadb_reservation"), params, operations)]
+
+
+def levels(document: Mapping[str, Any]) -> list[ET.Element]:
+    """Return the fencing levels: each node's BMC, then what the pillar has beside it, then the array. One device needs none."""
+    each = {node: _levels(document, node) for node in sorted(document["nodes"])}
+    if all(len(found) == 1 and "," not in found[0] for found in each.values()):
+        return []
+    return [
+        ET.Element("fencing-level", {"id": f"level-{node}-{index}", "target": node, "index": str(index), "devices": found})
+        for node, levels in each.items()
+        for index, found in enumerate(levels, 1)
+    ]
+
+
+def _levels(document: Mapping[str, Any], node: str) -> list[str]:
+    found, bmcs = cib_devices.names(document, node), int("bmc" in document["nodes"][node])
+    array = [RESERVATIONS] if reservation.wanted(document) else []
+    return [",".join(level) for level in (found[:bmcs], found[bmcs:], array) if level]
+
+
+def _ours(fencing: Mapping[str, Any]) -> bool:
+    return bool(fencing["agent"] == "fence_hadb")
+
+
+def gives_head_start(document: Mapping[str, Any]) -> bool:
+    """Return whether the first device of every node is hadb's own agent."""
+    return _ours(document["fencing"]) and all("bmc" in node for node in document.get("nodes", {}).values())
+
+
+def _head_start(document: Mapping[str, Any], node: str) -> dict[str, str]:
+    # Where neither node has the database, as in a switchover, the first one is switched off later.
+    tie = {"tie_break": text(document["fencing"]["delay"])} if node == min(document["nodes"]) else {}
+    return {
+        **tie,
+        "power_timeout": text(_timeout(document["fencing"])),
+        "head_start": text(document["fencing"]["delay"]),
+        "database_mount": document["storage"]["filesystem"]["mount_point"],
+        "preload": document["database"]["binary"],
+        "target_address": document["nodes"][node]["address"],
+    }
+
+
+def _timeout(fencing: Mapping[str, Any]) -> int:
+    return int(fencing.get("timeout", _TIMEOUT if _ours(fencing) else _TIMEOUT_OF_OTHERS))
+
+
+def _limits(fencing: Mapping[str, Any]) -> dict[str, int]:
+    """Return Pacemaker's time limits by action, s."""
+    command = _timeout(fencing)
+    if not _ours(fencing):
+        # Its reboot is an off and an on, each waited for.
+        reboot = command * (2 if fencing["action"] == "reboot" else 1)
+        return {"reboot": reboot, "off": command, "monitor": command}
+    # The question, head start and tie-break, the command; its reboot ends at "off".
+    off = _SESSION + 2 * int(fencing["delay"]) + command
+    return {"reboot": off, "off": off, "monitor": max(command, _PATIENCE)}

@@ -1,0 +1,1 @@
+"""What happened to the cluster and why, from the journals of both nodes."""

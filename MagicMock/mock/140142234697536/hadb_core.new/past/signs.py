@@ -1,0 +1,121 @@
+"""What a line of a journal says about the cause of a failure. Pure.
+
+Messages are those of Pacemaker 2.1 and 3.0, Corosync 3, multipath-tools, systemd, Linux, the server's log and hadb's own agents.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from hadb_core.resources import FILESYSTEM, SERVER
+
+HADB = "hadb"
+"""Under this name hadb notes its own commands."""
+
+
+class Said(NamedTuple):
+    """A line of a node's journal; ``at`` in seconds since 1970, ``speaker`` the program that said it."""
+
+    at: float
+    node: str
+    speaker: str
+    text: str
+
+
+BEGINS = ("journal", "begins")
+"""Speaker and text of the line that marks from when on a node's journal was read."""
+
+
+class Sign(NamedTuple):
+    """A line that is known to tell a cause; the lower the ``rank``, the nearer to the root."""
+
+    rank: int
+    said: Said
+    cause: str
+
+
+# Who says it, what, and what that means: {node} is who said it, {1} the first group. A cause stands above its consequences.
+# A line that tells what was seen from the other side names all that it can mean.
+_SERVER_LOG = "mariadbd|mysqld"
+BOOT = "^Linux version "
+# The last is all that is said where no logind runs.
+SHUTDOWN = (
+    r"The system will (?:reboot|power ?off|halt)|System is (?:rebooting|powering down|halting)"
+    r"|Stopped target multi-user\.target"
+)
+LEAVING = r"Stopping pacemaker\.service"
+_STOPPED = r"Stopping (corosync|pacemaker)\.service"
+ON_PURPOSE = f"{SHUTDOWN}|{_STOPPED}"
+_NO_PATH = r"remaining active paths: 0\b"
+_NO_WRITE = r"^writing to (\S+) (?:failed$|takes longer than)"
+_NO_ANSWER = r"the server \(process \d+\) lives, but does not answer"
+STALL = f"{_NO_PATH}|{_NO_WRITE}|{_NO_ANSWER}"
+"""What a node says only after it has waited in vain, and its clients with it."""
+COMMAND = r"^by (\w+\.\w+): (.+)"
+"""What hadb notes of an operator's command."""
+OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
+"""What the monitor notes when its node's clients lose the service, and have it back."""
+_RULES = (
+    (HADB, COMMAND, "{1}: {2}"),
+    ("pacemaker-fenced", r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)", "somebody had {1} fenced"),
+    ("systemd(?:-logind)?", SHUTDOWN, "somebody shut {node} down or rebooted it"),
+    ("systemd", _STOPPED, "{1} on {node} was stopped or restarted, by hand or by an upgrade"),
+    ("kernel", r"Out of memory: Killed process \d+ \((?:mariadbd|mysqld)\)",
+     "{node} had no memory left, so its kernel killed the server"),
+    ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
+    ("fence_hadb", r"(\S+) was on and did not answer a ping",
+     "{1} stood still: frozen, panicked, or starting again by itself"),
+    ("pacemaker-attrd", f"{OUTAGE}storage-stalled", "{1} had lost every path to a LUN, or its storage stood still"),
+    ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
+    # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.
+    ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> (?:\S+ )?LUN \S+ (?:cannot be read|is not there)",
+     "{1} had lost every path to a LUN"),
+    ("systemd", r"(corosync|pacemaker)\.service: Main process exited, code=(?:killed|dumped)",
+     "{1} on {node} was killed or crashed"),
+    ("pacemakerd", r"(pacemaker-\w+)\[\d+\] terminated with signal|Respawning (?:subdaemon )?(pacemaker-\w+)",
+     "a daemon of Pacemaker on {node} was killed or crashed"),
+    (r"pacemaker-\w+", r"No space left on device", "the root filesystem of {node} was full"),
+    (_SERVER_LOG, r"(?:Disk|The table '[^']*') is full|No space left on device|Errcode: 28\b", "the volume of the database was full"),
+    ("kernel", r"Aborting journal on device (\S+?)(?:-\d+)?\.?$", "{node} could not write to its disk ({1})"),
+    (r"filesystem\(\S+\)", _NO_WRITE, "{node} could not write to its disk ({1})"),
+    (r"filesystem\(\S+\)", r"^(?:the kernel shut down )?(\S+) (?:after an error|is read-only)$", "{1} on {node} took no more writes"),
+    (_SERVER_LOG, r"(unknown (?:variable|option) '[^']*')", "the server on {node} refused its configuration: {1}"),
+    (r"server\(\S+\)", _NO_ANSWER, "the server on {node} hung: it lived, but did not answer"),
+    (r"server\(\S+\)", r"the server \(process \d+\) hangs: killing it", "the server on {node} hung: it did not stop"),
+    (r"server\(\S+\)", r"the server \(process \d+\) ended with status 137", "the server on {node} was killed (signal 9)"),
+    (r"server\(\S+\)", r"the server \(process \d+\) ended with status (\d+)", "the server on {node} ended by itself, with status {1}"),
+    ("pacemaker-attrd", f"{OUTAGE}network-lost", "{1} had lost the client network"),
+    ("pacemaker-attrd", f"{OUTAGE}commits-stalled", "commits stood still on {1}, as under a global read lock"),
+    ("pacemaker-attrd", f"{OUTAGE}server-silent", "the server on {1} did not answer"),
+    ("kernel", BOOT, "{node} had crashed or lost its power: it started without having been shut down"),
+    ("pacemaker-controld", r"Result of \w+ operation for (\S+) on (\S+): (?!OK|ok)[^(]*\((?!Simulated)(.+)\)",
+     "{1} failed on {2}: {3}"),
+    (r"server\(\S+\)", r"the server answers its monitor with an error: (.+)",
+     "the server on {node} answered its monitor with an error: {1}"),
+    ("pacemaker-schedulerd", r"Actions: Fence \(\w+\) (\S+) '((?!peer is no longer part).+)'", "{1} had to be fenced: {2}"),
+    ("pacemaker-fenced", r"fence_hadb: (BMC .+?)(?: \]|$)", "fencing had failed: {1}"),
+    ("fence_hadb", r"(\S+) was on and answered a ping",
+     "{1} lived, but was lost to the cluster: its heartbeat links or its Corosync had failed"),
+    ("pacemaker-controld", r"Result of monitor operation for (\S+) on (\S+): [Nn]ot running", "{1} had ended on {2}"),
+    ("multipathd", r"(\S+): mark as failed", "{node} had lost a path to a LUN ({1})"),
+    ("corosync", r"link: host: \d+ link: (\d+) is down", "{node} heard nothing on heartbeat link {1}"),
+    ("pacemaker-controld", rf"Requesting local execution of stop operation for {SERVER} on ",
+     "somebody moved, stopped or restarted the database"),
+)  # fmt: skip
+_COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
+
+SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
+            "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", f"server({SERVER})",
+            f"filesystem({FILESYSTEM})", HADB)  # fmt: skip
+"""Whose lines in the journal count."""
+WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)
+"""What journalctl is to look for in them: the rest of a journal is not even sent."""
+
+
+def read(said: Said) -> Sign | None:
+    """Return what a line tells, None for one that tells no cause."""
+    for rank, (speaker, text, cause) in enumerate(_COMPILED):
+        if speaker.fullmatch(said.speaker) and (found := text.search(said.text)):
+            return Sign(rank, said, cause.format(found[0], *found.groups(), node=said.node))
+    return None

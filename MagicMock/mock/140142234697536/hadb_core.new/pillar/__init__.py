@@ -1,0 +1,1 @@
+"""What a site writes: the schema, the merged document, its faults."""

@@ -1,0 +1,108 @@
+"""Accounts that the server would make and nobody could use."""
+
+from __future__ import annotations
+
+import difflib
+import ipaddress
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from hadb_core.database import db_content, db_password, db_sql
+from hadb_core.pillar import server_settings
+from hadb_core.pillar.readers import flag
+from hadb_core.pillar.wording import fault, line, written
+
+# What can be granted on one database, MariaDB 10.11 and MySQL 8.4 ("GRANT", database privileges).
+PRIVILEGES = frozenset(
+    (
+        "ALL", "ALL PRIVILEGES", "ALTER", "ALTER ROUTINE", "CREATE", "CREATE ROUTINE", "CREATE TEMPORARY TABLES",
+        "CREATE VIEW", "DELETE", "DELETE HISTORY", "DROP", "EVENT", "EXECUTE", "GRANT OPTION", "INDEX", "INSERT",
+        "LOCK TABLES", "REFERENCES", "SELECT", "SHOW CREATE ROUTINE", "SHOW VIEW", "TRIGGER", "UPDATE", "USAGE",
+    )
+)  # fmt: skip
+# On all databases alone, what monitors and copies need.
+SERVER_WIDE = frozenset(
+    (
+        "BINLOG MONITOR", "PROCESS", "RELOAD", "REPLICA MONITOR", "REPLICATION CLIENT", "REPLICATION SLAVE",
+        "SHOW DATABASES", "SLAVE MONITOR",
+    )
+)  # fmt: skip
+# An address, or a pattern that an address can match.
+_HOST = re.compile(r"[0-9%_.]+(/[0-9.]+)?|[0-9a-fA-F:%_.]*:[0-9a-fA-F:%_.]*|localhost", re.ASCII)
+
+
+def faults(database: Mapping[str, Any]) -> Iterator[str]:
+    """Yield what is wrong with ``hadb:database:accounts`` of a document whose keys and types are right."""
+    accounts, path = database["accounts"], "hadb:database:accounts"
+    presets = [db_content.PRESETS[name] for name in database["presets"]]
+    for name in sorted({preset["account"] for preset in presets} - set(accounts)):
+        needed = f"is missing; hadb:database:presets has {database['presets'][0]}, which needs it"
+        yield f"{path}:{name}: {needed}; write `{name}: {{password: '...'}}`"
+    if "root" in accounts:
+        yield f"{path}:root: root is managed by hadb and can log in at the local socket only; remove it"
+    for name, account in accounts.items():
+        if name != "root":
+            yield from _grants(f"{path}:{name}:grants", account.get("grants", {}))
+        offered = db_password.PLUGINS[database["flavour"]]
+        if account.get("plugin", offered[0]) not in offered:
+            wrong = f"is {account['plugin']}, which {database['flavour']} does not have"
+            yield fault(f"{path}:{name}:plugin", wrong, f"plugin: {offered[0]}")
+
+
+def remarks(database: Mapping[str, Any]) -> Iterator[str]:
+    """Yield what of the accounts cannot be meant, but costs no database: a site that has it goes on."""
+    presets = [db_content.PRESETS[name] for name in database["presets"]]
+    known = {one for preset in presets for one in preset["databases"]} | set(database["databases"])
+    for name, account in database["accounts"].items():
+        path = f"hadb:database:accounts:{name}"
+        if account.get("old_password"):
+            yield f"{path}:old_password: still works; remove this line when all clients have the new password"
+        if not account.get("grants") and name not in {preset["account"] for preset in presets}:
+            yield f"{path}:grants: is missing, so the account may do nothing; write `grants: {{{written(name)}: ALL PRIVILEGES}}`"
+        for other in set(account.get("grants", ())) - known:
+            for near in difflib.get_close_matches(other, known, 1, 0.8):
+                yield (
+                    f"{path}:grants:{other}: no database has this name; rename it to `{near}`, "
+                    f"or add `{written(other)}: {{}}` to hadb:database:databases"
+                )
+        if not _names_work(database["settings"]):
+            yield from _hosts(f"{path}:hosts", account.get("hosts", ()))
+
+
+def _grants(path: str, grants: Mapping[str, str]) -> Iterator[str]:
+    for database, rights in grants.items():
+        allowed = PRIVILEGES | SERVER_WIDE if database == db_sql.EVERYWHERE else PRIVILEGES
+        for right in (" ".join(one.split()) for one in rights.split(",")):
+            if right not in allowed:
+                closest = difflib.get_close_matches(right, sorted(allowed), 1) or ["ALL PRIVILEGES"]
+                where = f"{path}:{database}"
+                yield fault(where, f"{right!r} is no privilege on a database", line(where, closest[0]))
+
+
+def _names_work(settings: Mapping[str, Any]) -> bool:
+    """Return whether the server looks up the names of clients, which hadb switches off."""
+    values = [value for key, value in settings.items() if server_settings.bare(key) == "skip_name_resolve"]
+    return bool(values) and flag(values[-1], {}) is False
+
+
+def _hosts(path: str, hosts: Any) -> Iterator[str]:
+    for index, host in enumerate(hosts):
+        if "/" in host and not _netmask(host):
+            yield fault(
+                f"{path}:{index}",
+                f"is {host!r}, but the server knows networks of IPv4 only",
+                "'2001:db8:20::%'",
+            )
+        elif "/" not in host and not _HOST.fullmatch(host):
+            yield (
+                f"{path}:{index}: is {host!r}, but the server looks up no names, so nobody could log in; "
+                "write `'10.20.0.%'`, or `skip-name-resolve: false` under hadb:database:settings"
+            )
+
+
+def _netmask(host: str) -> bool:
+    try:
+        return ipaddress.IPv4Network(host) is not None
+    except ValueError:
+        return False

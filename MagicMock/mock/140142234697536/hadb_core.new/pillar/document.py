@@ -1,0 +1,163 @@
+"""The document: defaults <- OS family <- pillar, and what of it may be shown."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import json
+from collections.abc import Iterator, Mapping, MutableMapping
+from typing import Any
+
+from hadb_core.errors import Invalid
+from hadb_core.pillar import derived, readers
+from hadb_core.pillar.plain import plain
+from hadb_core.pillar.schema import SCHEMA
+from hadb_core.pillar.schema_kinds import Schema
+from hadb_core.pillar.taken import taken
+from hadb_core.pillar.wording import holds_secret
+
+HIDDEN = "(hidden)"
+
+
+def merge(*layers: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the layers merged, later ones win; mappings are merged, lists replaced, and a key without a value changes nothing.
+
+    Otherwise the rule of Salt's ``slsutil.merge`` with ``strategy="recurse", merge_lists=False``.
+    """
+    result: dict[str, Any] = {}
+    for layer in layers:
+        for key, value in layer.items():
+            old = result.get(key)
+            if value is None and old is not None:
+                continue
+            result[key] = (
+                merge(old, value) if isinstance(old, Mapping) and isinstance(value, Mapping) else _copy(value)
+            )
+    return result
+
+
+def beyond(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what has to be merged into ``old`` to get ``new``.
+
+    >>> beyond({"a": {"b": 1, "c": 2}, "d": 3}, {"a": {"b": 1}, "d": 3})
+    {'a': {'c': 2}}
+    """
+    found = {}
+    for key, value in new.items():
+        if isinstance(value, Mapping) and isinstance(old.get(key), Mapping):
+            if inner := beyond(value, old[key]):
+                found[key] = inner
+        elif key not in old or old[key] != value:
+            found[key] = _copy(value)
+    return found
+
+
+@contextlib.contextmanager
+def overlaid(pillar: MutableMapping[str, Any], given: Mapping[str, Any] | None) -> Iterator[None]:
+    """Let a minion's ``__pillar__`` say for one job what was given for one run."""
+    if not given or "hadb" not in pillar:
+        yield
+        return
+    saved = pillar["hadb"]
+    pillar["hadb"] = merge({"hadb": saved}, given)["hadb"]
+    try:
+        yield
+    finally:
+        pillar["hadb"] = saved
+
+
+def layers(
+    defaults: Mapping[str, Any], os_family: Mapping[str, Any], release: str, pillar: Any
+) -> dict[str, Any]:
+    """Return the whole document: defaults <- OS family <- OS release <- pillar.
+
+    release
+        The grain ``osmajorrelease`` as text; a key under ``releases`` of the OS family's parameters.
+    pillar
+        What stands under ``hadb``, as Salt gives it. What is no mapping counts as nothing here;
+        :func:`hadb_core.pillar.document_faults.of_pillar` says so.
+
+    Raises :class:`Invalid` for a pillar that is larger than any site needs.
+    """
+    family = {key: value for key, value in os_family.items() if key != "releases"}
+    given = taken(plain(pillar), SCHEMA)
+    given = given if isinstance(given, dict) else {}
+    ours = _known(merge(defaults, family, os_family.get("releases", {}).get(release, {})), SCHEMA)
+    return complete(derived.with_plugins(merge(derived.defaults(ours, given), given)))
+
+
+def complete(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the document with what follows from other keys filled in (``bootstrap_node``)."""
+    nodes = document.get("nodes")
+    if not isinstance(nodes, Mapping) or not nodes:
+        return dict(document)
+    if "bootstrap_node" not in document:
+        return {"bootstrap_node": min(nodes, key=str), **document}
+    return {**document, "bootstrap_node": derived.node_named(document["bootstrap_node"], nodes)}
+
+
+def redacted(value: Any, schema: Schema = SCHEMA) -> Any:
+    """Return ``value`` with every secret replaced by ``(hidden)``; safe to print and to log.
+
+    What the schema does not know may be a secret with a misspelt key, or one that stands a step too high.
+    """
+    kind = {"object": Mapping, "array": list}.get(str(schema.get("type")))
+    if schema.get("secret") or (kind and not isinstance(value, kind) and holds_secret(schema)):
+        return HIDDEN
+    if isinstance(value, Mapping):
+        known, others = schema.get("properties", {}), schema.get("additionalProperties") or {}
+        stray = {"secret": True} if not others and holds_secret(schema) else others
+        return {key: redacted(item, known.get(key, stray)) for key, item in value.items()}
+    if isinstance(value, list):
+        return [redacted(item, schema.get("items", {})) for item in value]
+    return value
+
+
+def secret(pillar: Mapping[str, Any], key: str) -> str:
+    """Return the text at ``key`` (``a:b:c``) of the pillar; raises :class:`Invalid` naming the key only.
+
+    pillar
+        ``__pillar__`` itself: what ``pillar.get`` returns is masked since Salt 3008.
+    """
+    value: Any = pillar
+    for word in key.split(":"):
+        value = value.get(word) if isinstance(value, Mapping) else None
+    value = readers.secret(value, {})
+    if not isinstance(value, str) or not value:
+        raise Invalid([f"{key} is not set in the pillar"])
+    return value
+
+
+def digest(document: Mapping[str, Any]) -> str:
+    """Return a short fingerprint of the document *without* its secrets and packages.
+
+    Both nodes and the master must compile the same pillar; secrets are left out because a
+    fingerprint of a short password in the job cache could be tried out, names of packages
+    because the master may be of another release of the system.
+    """
+    same = {key: value for key, value in redacted(document).items() if key != "packages"}
+    return hashlib.sha256(json.dumps(same, sort_keys=True).encode()).hexdigest()[:16]
+
+
+def minion_ids(document: Mapping[str, Any]) -> dict[str, str]:
+    """Return ``{node: minion id}``."""
+    return {name: node.get("minion_id", name) for name, node in document["nodes"].items()}
+
+
+def peer_of(document: Mapping[str, Any], node: str) -> str:
+    """Return the name of the other node."""
+    return next(name for name in document["nodes"] if name != node)
+
+
+def _known(ours: Any, schema: Schema) -> Any:
+    """Return hadb's defaults without what the schema does not know: the file server's may be newer than a minion's modules."""
+    keys = schema.get("properties", {})
+    if not isinstance(ours, Mapping) or schema.get("additionalProperties"):
+        return ours
+    return {key: _known(value, keys[key]) for key, value in ours.items() if key in keys}
+
+
+def _copy(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {key: _copy(item) for key, item in value.items()}
+    return list(value) if isinstance(value, list) else value

@@ -1,0 +1,195 @@
+"""The part of the pillar's schema that is about the database server, what is in it, and its backups."""
+
+from __future__ import annotations
+
+from hadb_core.pillar.schema_kinds import (
+    Schema,
+    address,
+    choice,
+    flag,
+    listing,
+    mapping,
+    name,
+    number,
+    path,
+    record,
+    secret,
+    text,
+)
+
+_DATABASE_NAME = "letters, digits, _ and -"
+_VALUE: Schema = {
+    "type": ["string", "integer", "number", "boolean"],
+    "description": "Value.",
+    # The server ends a value at a #, and takes quotes and backslashes for its own.
+    "pattern": r"^[ !$%&(-\[\]-_a-~]*$",
+    "meaning": "a value on one line without quotes, # and backslashes",
+    "example": 1,
+}
+
+ACCOUNT = record(
+    "A database account.",
+    {
+        "password": secret("Its password.", 79),
+        "old_password": secret("The one before; both work until this line is removed.", 79),
+        "hosts": listing(
+            "Where it may come from.",
+            text(
+                "Host pattern.",
+                r"^[A-Za-z0-9%_.:/-]{1,60}$",
+                "a host pattern such as % or 10.0.0.%",
+                "%",
+                "host",
+            ),
+            minItems=1,
+        ),
+        "tls": flag("true: it logs in over TLS only (`REQUIRE SSL`). Left out: stays as it is."),
+        "plugin": choice(
+            "Authentication plugin. Left out: the server's usual one; an account that has ed25519 keeps it.",
+            "mysql_native_password",
+            "ed25519",
+            "caching_sha2_password",
+        ),
+        "grants": {
+            "type": "object",
+            "description": "Database -> privileges, for instance {glance: ALL PRIVILEGES}; '*' is all of them, for a monitor's PROCESS.",
+            "names": r"^(\*|[A-Za-z0-9_-]{1,64})$",
+            "called": _DATABASE_NAME,
+            "reads": "databases",
+            "additionalProperties": text(
+                "Privileges.",
+                r"^[A-Z][A-Z ,]*$",
+                "privileges separated by commas",
+                "ALL PRIVILEGES",
+                "privileges",
+            ),
+        },
+    },
+    ("password",),
+)
+
+
+def _charset(description: str, example: str) -> Schema:
+    return text(description, r"^[a-z0-9_]{2,40}$", f"a name such as {example}", example, "charset")
+
+
+def _pem(description: str, example: str) -> Schema:
+    return text(
+        description,
+        r"^(/[^\n]+|[\s\S]*-----BEGIN [\s\S]+)$",
+        "PEM text, or the path of a file on the nodes",
+        example,
+    )
+
+
+TLS = record(
+    "TLS for clients. Certificate, key and CA are PEM text, or the path of a file that both nodes have.",
+    {
+        "certificate": _pem(
+            "The server's certificate, followed by intermediate ones.", "/etc/ssl/db/cert.pem"
+        ),
+        "key": _pem("Its private key, without a passphrase.", "/etc/ssl/db/key.pem") | {"secret": True},
+        "ca": _pem("What clients trust.", "/etc/ssl/db/ca.pem"),
+        "names": listing(
+            "Host names or addresses by which clients connect; the certificate must have each. Default: the VIPs.",
+            text(
+                "A name.",
+                r"^[A-Za-z0-9:][A-Za-z0-9.:_-]{0,252}$",
+                "a host name or an address",
+                "db.example.org",
+            ),
+            minItems=1,
+        ),
+    },
+    ("certificate", "key", "ca"),
+)
+
+DATABASE = record(
+    "The database server.",
+    {
+        "flavour": choice("Which server.", "mariadb", "mysql"),
+        "datadir": path(
+            "Data directory: below the mount point, or the mount point itself, which allows no restore of the whole instance.",
+            "/dbmnt/mysql",
+        ),
+        "bind_address": address(
+            "Address the server listens on; 0.0.0.0 serves every VIP, '*' also those of IPv6.", "0.0.0.0"
+        )
+        | {"words": ["*"]},
+        "port": number("TCP port.", 1, 65535),
+        "socket": path("Local socket.", "/run/mysqld/mysqld.sock"),
+        "pid_file": path("PID file.", "/run/mysqld/mysqld.pid"),
+        "error_log": path("Error log.", "/var/log/mysql/error.log"),
+        "config_file": path(
+            "The option file that hadb owns and the server is started with.", "/etc/hadb/my.cnf"
+        ),
+        "binary": path("The server's program.", "/usr/sbin/mysqld"),
+        "user": record(
+            "The system account, equal on both nodes.",
+            {
+                "name": name("User.", "mysql"),
+                "group": name("Group.", "mysql"),
+                "uid": number("User id.", 1, 2**31),
+                "gid": number("Group id.", 1, 2**31),
+                "home": path("Home directory.", "/var/lib/mysql"),
+            },
+        ),
+        "settings": {
+            "type": "object",
+            "description": "[mysqld] settings of the file that hadb owns.",
+            "names": r"^[a-z][a-z0-9_-]{1,63}$",
+            "called": "letters, digits, _ and -",
+            "reads": "settings",
+            "example": {"innodb_buffer_pool_size": "8G"},
+            "additionalProperties": {
+                **_VALUE,
+                "type": [*_VALUE["type"], "null", "array"],
+                "description": "Value; a list for an option that repeats, such as `plugin_load_add`.",
+                "items": _VALUE,
+            },
+        },
+        "tls": TLS,
+        "presets": listing("Ready-made databases and accounts.", choice("Preset.", "openstack_nova")),
+        "databases": {
+            "type": "object",
+            "description": "Further databases.",
+            "names": r"^[A-Za-z0-9_-]{1,64}$",
+            "called": _DATABASE_NAME,
+            "reads": "names",
+            "additionalProperties": record(
+                "A database.",
+                {
+                    "charset": _charset("Character set.", "utf8mb4"),
+                    "collation": _charset("Collation.", "utf8mb4_general_ci"),
+                },
+            ),
+        },
+        "accounts": mapping("Accounts; `nova` is needed by the preset openstack_nova.", ACCOUNT)
+        | {"example": {"nova": {"password": "..."}}},
+    },
+    ("accounts",),
+)
+
+BACKUP = record(
+    "A nightly backup of the database, by the server's own tool.",
+    {
+        "directory": path(
+            "Where: a share that both nodes have, or a disk of each. Left out: no backups.", "/backup"
+        ),
+        "at": text(
+            "When, in the nodes' own time.",
+            r"^([01][0-9]|2[0-3]):[0-5][0-9]$",
+            "a time of day such as '02:30'",
+            "'02:30'",
+            "clock",
+        ),
+        "keep": number("Retention: how many backups are kept at least.", 1, 1000),
+        "keep_days": number(
+            "Retention: also keep all that a point-in-time recovery within so many days needs.", 1, 3660
+        ),
+        "log": flag(
+            "Archive the binlog for point-in-time recovery; true, unless the "
+            "settings have `skip-log-bin`. Each commit then waits for a second write to the disk."
+        ),
+    },
+)

@@ -1,0 +1,91 @@
+"""The status in one line, and its exit code. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from hadb_core.findings import cleanup
+from hadb_core.resources import SERVER
+
+_CODES = {"OK": 0, "WARNING": 1, "DOWN": 2, "UNKNOWN": 3}
+_RANK = (0, 1, 3, 2)
+
+
+def line(
+    cluster: Mapping[str, Any] | None,
+    where: str,
+    takeover: Mapping[str, Any] | None,
+    why: Sequence[str],
+    bmc: str = "",
+) -> str:
+    """Return in one line whether the database runs and whether the other node can take over, or what is due.
+
+    cluster
+        A result of ``pacemaker.status``; nothing: nobody could tell.
+    where
+        The node that the database runs on, or why there is none.
+    takeover
+        A result of ``pacemaker.takeover``, nothing when nobody could tell.
+    why
+        What the cluster waits for and what operators hold, root causes first.
+    bmc
+        Why the active node cannot be fenced, with the remedy, where that is known.
+    """
+    if cluster is None:
+        return f"UNKNOWN: nobody can tell where the database is; {next(iter(why), 'see nodes')}"
+    if where not in cluster["nodes"]:
+        word = "DOWN" if where == "stopped" else "UNKNOWN"
+        return f"{word}: the database is {where}; {next(iter(why), 'see nodes')}"
+    runs = f"database on {where}"
+    for one in (takeover or {}).get("findings", ()):
+        if one["severity"] == "down":
+            return f"DOWN: {runs}, but clients are not served: {one['found']}; {one['remedy']}"
+    # Pacemaker names the node from the first moment of a start to the last of a stop.
+    if (role := cluster["resources"].get(SERVER, {}).get("role")) in ("Starting", "Stopping"):
+        return f"DOWN: {runs}, but clients are not served: the server is {role.lower()}; wait, then ask again"
+    if takeover is None:
+        return (
+            f"WARNING: {runs}; nobody can tell whether the other node can take over: `salt-run hadb.verify`"
+        )
+    node = takeover["node"]
+    if not takeover["ready"]:
+        reason = next(
+            (f"{one['found']}; {one['remedy']}" for one in takeover["obstacles"]), "`salt-run hadb.verify`"
+        )
+        return f"WARNING: {runs}, {node} cannot take over: {reason}"
+    if device := idle_fence(cluster, where):
+        why_not = bmc or f"{device} is stopped; fix {'its BMC' if device == f'fence-{where}' else 'it'}"
+        ready = [name for name, one in fences(cluster, where).items() if one["active"] and not one["failed"]]
+        could = f"could fence it only by {', '.join(ready)}" if ready else "cannot fence it"
+        return f"WARNING: {runs}, {node} {could}: {why_not}, then {cleanup(device)}"
+    for one in takeover.get("findings", ()):
+        return f"WARNING: {runs}, {node} can take over; {one['found']}: {one['remedy']}"
+    return f"OK: {runs}, {node} can take over"
+
+
+def idle_fence(cluster: Mapping[str, Any] | None, node: str) -> str:
+    """Return the first device that fences a node and does not stand ready, else ``""``."""
+    devices = fences(cluster, node) if cluster else {}
+    return next((name for name, one in devices.items() if one["failed"] or not one["active"]), "")
+
+
+def fences(cluster: Mapping[str, Any], node: str) -> dict[str, Any]:
+    """Return the devices that fence a node, its BMC's first: ``fence-db1``, ``fence-db1-strip``."""
+    others = [f"fence-{name}" for name in cluster["nodes"] if name != node and name.startswith(node)]
+    return {
+        name: one
+        for name, one in sorted(cluster["resources"].items())
+        if (name == f"fence-{node}" or name.startswith(f"fence-{node}-"))
+        and not name.startswith(tuple(others))
+    }
+
+
+def code(status: str) -> int:
+    """Return a headline's exit code, as Nagios reads it: 0 OK, 1 warning, 2 critical, 3 unknown."""
+    return _CODES.get(status.partition(":")[0], _CODES["UNKNOWN"])
+
+
+def badness(status: str) -> int:
+    """Return how bad a headline is beside others: a stopped database comes first, then what nobody knows."""
+    return _RANK.index(code(status))

@@ -1,0 +1,1 @@
+"""The shared LUNs, their volume group and filesystem, and how a node sees them."""

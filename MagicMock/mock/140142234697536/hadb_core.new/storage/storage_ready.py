@@ -1,0 +1,174 @@
+"""Whether the storage would let this node run the database if the other one were lost now; for the proof "takeover"."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from hadb_core.errors import Unreadable
+from hadb_core.findings import Finding, finding
+from hadb_core.storage.storage_plan import staying
+
+# Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
+_HIGH, _FULL = 85, 97
+# multipathd's words for a path that its checker gave up (libmultipath/checkers.c).
+_DEAD = frozenset({"faulty", "down", "shaky", "i/o timeout", "removed"})
+
+
+def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield each reason; nothing while the storage is well.
+
+    facts
+        ``halvm.readiness``.
+    """
+    wanted = staying(document["storage"]["luns"])
+    for lun in wanted:
+        yield from _paths(
+            lun["wwid"], facts["luns"].get(lun["wwid"]), document["storage"]["multipath"]["manage"]
+        )
+    if facts["volume"] and all(facts["luns"].get(lun["wwid"]) for lun in wanted):
+        yield from _group(document, facts["volume"])
+    point = document["storage"]["filesystem"]["mount_point"]
+    yield from linked(point, facts["mount_point"]["link"])
+    if facts["mount_point"]["foreign"]:
+        yield finding(
+            "mount-point",
+            f"{facts['mount_point']['foreign']} is mounted at {point}",
+            f"`umount {point}`: the database's volume needs that place",
+        )
+    elif facts["mount_point"]["entries"]:
+        names = ", ".join(facts["mount_point"]["entries"][:3])
+        yield finding(
+            "hidden-files",
+            f"files lie in {point} on the local disk: {names}",
+            "move them away: the volume hides them once it is mounted",
+        )
+    if facts.get("type") not in (None, "", wanted_type := document["storage"]["filesystem"]["type"]):
+        yield finding(
+            "filesystem-type",
+            f"the volume holds {facts['type']}, hadb:storage:filesystem:type is {wanted_type}: no node could mount it again",
+            f"write `type: {facts['type']}`, then `salt-run hadb.deploy`",
+        )
+    for place in facts["space"]:
+        yield from crowded(place, point)
+    if facts["errors"]:
+        yield finding(
+            "filesystem-errors",
+            f"the filesystem at {point} has recorded {facts['errors']} errors",
+            "look into `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
+        )
+
+
+def _paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool) -> Iterator[Finding]:
+    if not lun:
+        yield finding(
+            "lun-unseen",
+            f"LUN {wwid} is not seen",
+            "check the cables, the zoning or the iSCSI login of this node",
+        )
+        return
+    dead = sorted(name for name, state in lun["paths"].items() if state != "running")
+    alive = len(lun["paths"]) - len(dead)
+    if dead:
+        yield finding(
+            "path-lost" if alive else "lun-unseen",
+            f"LUN {wwid} has {alive} of {len(lun['paths'])} paths: {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} dead",
+            "`multipath -ll` shows them; check the cable, the switch and the port of the array",
+        )
+    elif multipath and alive == 1:
+        yield finding(
+            "single-path",
+            f"LUN {wwid} has one path only",
+            "check the second cable or fabric; `multipath -ll` shows what is there",
+        )
+    if multipath and not lun["multipath"]:
+        yield finding(
+            "no-multipath",
+            f"LUN {wwid} has no multipath map",
+            "`salt NODE state.apply hadb.storage.multipath` makes it",
+        )
+
+
+def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[Finding]:
+    name = document["storage"]["vg"]
+    if not volume["exists"]:
+        yield finding(
+            "volume-unseen",
+            f"volume group {name} is not seen, although its LUNs are",
+            volume["hidden"]
+            or f"`vgs --foreign {name}` says why; `salt NODE state.apply hadb.storage` reads the partitions again",
+        )
+    elif volume["missing"]:
+        yield finding(
+            "volume-unseen",
+            f"volume group {name} lacks {volume['missing']} physical volumes",
+            "compare hadb:storage:luns with `pvs --foreign`",
+        )
+    elif volume["system_id"] not in document["nodes"]:
+        owner = volume["system_id"] or "nobody"
+        yield finding(
+            "volume-foreign",
+            f"volume group {name} belongs to {owner}, which is no node of this cluster",
+            "`salt-run hadb.verify` says how to take it back",
+        )
+
+
+def mounted_type(mounts: str, point: str) -> str:
+    """Return the type of the filesystem that ``/proc/self/mounts`` has at a mount point, ``""`` where there is none."""
+    rows = (line.split() for line in reversed(mounts.splitlines()))
+    return next((row[2] for row in rows if row[1] == point), "")
+
+
+def linked(point: str, target: str) -> Iterator[Finding]:
+    """Yield what is wrong with an answer of :func:`hadb_core.effects.places.link`."""
+    if target:
+        yield finding(
+            "mount-point",
+            f"{point} leads to {target} by a symbolic link",
+            f"make {point} a directory of its own",
+        )
+
+
+def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
+    """Yield what is wrong with one answer of :func:`hadb_core.effects.places.space`."""
+    for what in ("space", "inodes"):
+        used = place[what]
+        if used >= _HIGH:
+            remedy = (
+                "add a LUN and run `hadb.orch.grow`, or delete data"
+                if place["path"] == point
+                else f"`du -xh {place['path']} | sort -h | tail` shows what takes it"
+            )
+            told = "is full" if used >= _FULL else "is filling up"
+            yield finding(
+                "disk-full" if used >= _FULL else "disk-filling",
+                f"{place['path']} {told}: {used} % of its {what} is in use",
+                remedy,
+            )
+
+
+def dead_paths(said: str) -> dict[str, str]:
+    """Return the state of each path that does not work, from ``multipathd show paths raw format '%d %T'``."""
+    words = (line.split(None, 1) for line in said.splitlines())
+    # A ghost is the passive side of an array; what is still being checked is not accused.
+    return {found[0]: found[1].strip() for found in words if len(found) == 2 and found[1].strip() in _DEAD}
+
+
+def parse_group(text: str, name: str) -> dict[str, Any]:
+    """Return ``{exists, missing, system_id}`` of a volume group from the JSON of ``vgs``."""
+    try:
+        groups = [one for part in json.loads(text)["report"] for one in part["vg"] if one["vg_name"] == name]
+        missing = sum(int(one["vg_missing_pv_count"]) for one in groups)
+    except (ValueError, KeyError, TypeError) as error:
+        raise Unreadable("vgs", f"not the JSON that was expected ({error!r})", text[:200]) from error
+    return {
+        "exists": bool(groups),
+        "missing": missing,
+        "system_id": groups[0]["vg_systemid"] if groups else "",
+    }
+
+
+def used(total: int, free: int) -> int:
+    """Return the percentage in use, rounded up as df(1) does it; 0 where nothing is counted."""
+    return -(-100 * (total - free) // total) if total else 0
