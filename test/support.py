@@ -6,7 +6,7 @@ import importlib.util
 from collections.abc import Callable
 from inspect import isfunction
 from pathlib import Path
-from types import ModuleType
+from types import ModuleType, SimpleNamespace
 from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -46,3 +46,8 @@ def offered(module: ModuleType, name: str) -> dict[str, Callable[..., Any]]:
         for function, value in vars(module).items()
         if isfunction(value) and function[0] != "_"
     }
+
+
+def own_clock(monkeypatch: Any, module: ModuleType, **functions: Any) -> None:
+    """Replace functions of ``time`` for one module alone: threads that Salt has left in this process use them too."""
+    monkeypatch.setattr(module, "time", SimpleNamespace(**{**vars(module.time), **functions}))

@@ -13,6 +13,7 @@ from inline_snapshot import snapshot
 from hadb_core import VERSION
 from hadb_core.errors import CommandFailed, Refused
 from refusal import refused
+from support import own_clock
 
 
 @pytest.fixture
@@ -65,7 +66,7 @@ def test_the_node_with_a_vip_hears_a_rival_that_no_neighbours_entry_names(node, 
 def test_the_kernel_gets_time_to_ask_and_no_more(node, monkeypatch):
     node.answers["ip -json neighbour"] = (0, json.dumps([{"dst": "::50", "state": ["INCOMPLETE"]}]))
     clock = iter(range(100))
-    monkeypatch.setattr(node.facts.time, "monotonic", lambda: next(clock))
+    own_clock(monkeypatch, node.facts, monotonic=lambda: next(clock))
     assert node.facts.answering(["::50"]) == {"::50": None}
     assert len(node.ran) > 2
 

@@ -14,7 +14,7 @@ from inline_snapshot import snapshot
 
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
-from support import load
+from support import load, own_clock
 
 CORE = Path(turn.__file__).parents[2]
 HOLD = """
@@ -94,7 +94,7 @@ def test_half_a_second_passes_between_two_looks_the_last_of_which_is_at_the_end(
     tmp_path, holder, monkeypatch
 ):
     now, naps = iter((100.0, 100.0, 105.0)), []
-    monkeypatch.setattr(turn.time, "monotonic", lambda: next(now))
+    own_clock(monkeypatch, turn, monotonic=lambda: next(now))
     monkeypatch.setattr(
         turn.time,
         "sleep",
@@ -111,7 +111,7 @@ def test_a_turn_ends_with_its_process_even_when_that_is_killed(tmp_path, holder)
 
 
 def test_a_turn_is_waited_for(tmp_path, holder, monkeypatch):
-    monkeypatch.setattr(turn.time, "sleep", lambda _: holder.kill())
+    own_clock(monkeypatch, turn, sleep=lambda _: holder.kill())
     assert turn.take(tmp_path / "lock", 20).startswith(f"process {holder.pid} since")
 
 
@@ -123,5 +123,5 @@ def test_the_state_tells_whom_it_waited_for_and_fails_when_that_never_ends(tmp_p
     failed = states.turn_taken("x")
     assert failed["result"] is False and str(holder.pid) in failed["comment"]
     monkeypatch.setattr(states, "_TURN", 20)
-    monkeypatch.setattr(turn.time, "sleep", lambda _: holder.kill())
+    own_clock(monkeypatch, turn, sleep=lambda _: holder.kill())
     assert states.turn_taken("x")["comment"].startswith(f"Waited for process {holder.pid}")

@@ -7,14 +7,15 @@ from collections.abc import Sequence
 import pytest
 
 from hadb_core.effects import arrival
+from support import own_clock
 
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     """Return the only entry that tells the time; a pause takes a second of it."""
     now = [0.0]
-    monkeypatch.setattr(arrival.time, "monotonic", lambda: now[0])
-    monkeypatch.setattr(arrival.time, "sleep", lambda _: now.__setitem__(0, now[0] + 1))
+    own_clock(monkeypatch, arrival, monotonic=lambda: now[0])
+    own_clock(monkeypatch, arrival, sleep=lambda _: now.__setitem__(0, now[0] + 1))
     return now
 
 
