@@ -145,8 +145,10 @@ def states(minion: Any) -> Any:
     "name", [name for kind, name in EVERY if kind == "states" and "mod_watch" not in name]
 )
 def test_every_state_returns_a_refusal_as_its_comment(
-    states: Any, monkeypatch: pytest.MonkeyPatch, name: str
+    states: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, name: str
 ) -> None:
+    # A state that writes before it asks takes its mocked argument for a relative path.
+    monkeypatch.chdir(tmp_path)
     function = states[name]
     functions: dict[str, Any] = defaultdict(lambda: refuse)
     functions["hadb_unit.well"] = lambda name, running=False: True

@@ -1,1 +1,0 @@
-"""What becomes of each thing that a pair built by hand has: kept, changed or refused. Pure."""

@@ -1,1 +1,0 @@
-"""Backups, the binlog archive, and restores: docs/backup-format.md."""

@@ -1,1 +1,0 @@
-"""Pacemaker: the CIB as one document, what it does, why it stands still."""

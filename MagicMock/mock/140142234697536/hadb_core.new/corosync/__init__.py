@@ -1,1 +1,0 @@
-"""Corosync: its configuration, its key, its membership."""

@@ -1,1 +1,0 @@
-"""The server: its option file, instance, databases, accounts and passwords."""

@@ -1,1 +1,0 @@
-"""The direct cables between the nodes."""

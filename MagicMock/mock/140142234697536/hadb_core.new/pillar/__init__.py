@@ -1,1 +1,0 @@
-"""What a site writes: the schema, the merged document, its faults."""
