@@ -11,6 +11,7 @@ from pathlib import Path
 from hadb_core.effects import attributes, cluster
 from hadb_core.monitor.node import Node
 from hadb_core.notices import BAD, DEGRADED
+from hadb_core.pacemaker.cib_xml import transient_attributes
 from hadb_core.process import directly, run
 from hadb_core.resources import SERVER
 from hadb_core.status import obstacles
@@ -75,8 +76,7 @@ class FailCounts:
         # Without a failure-timeout the site wants failures left to its operators.
         if not obstacles.failure_timeout(root):
             return []
-        own = root.iterfind(f"status/node_state[@uname='{self._node.name}']/transient_attributes//nvpair")
-        return [name for pair in own if (name := pair.get("name", "")).startswith(_CRASHES)]
+        return [name for name, _ in transient_attributes(root, self._node.name) if name.startswith(_CRASHES)]
 
     def _after_missing_luns(self) -> None:
         """After a power failure the array may be slower than its servers, and nothing else is wrong with them."""

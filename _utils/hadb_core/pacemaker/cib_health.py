@@ -12,6 +12,7 @@ import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 
 from hadb_core.notices import BAD, GOOD, HEALTH, PEER_HEALTH
+from hadb_core.pacemaker.cib_xml import transient_attributes
 from hadb_core.resources import GROUP
 
 CONSTRAINT = f"loc-{GROUP}-health"
@@ -37,8 +38,7 @@ def is_configured(root: ET.Element) -> bool:
 
 def published(root: ET.Element, node: str) -> str:
     """Return a node's health as the scheduler sees it; ``""`` where it is absent."""
-    pair = root.find(f"status/node_state[@uname='{node}']/transient_attributes//nvpair[@name='{HEALTH}']")
-    return "" if pair is None else pair.get("value", "")
+    return next((value for name, value in transient_attributes(root, node) if name == HEALTH), "")
 
 
 def with_bad_node(root: ET.Element, bad: str, good: str) -> ET.Element:

@@ -33,3 +33,9 @@ def part(root: ET.Element, path: str, tool: str) -> ET.Element:
     if found is None:
         raise Unreadable(tool, f"its report has no <{path}>")
     return found
+
+
+def transient_attributes(root: ET.Element, node: str) -> list[tuple[str, str]]:
+    """Return names and values of a node's attributes in the CIB's status section, such as its fail counts."""
+    path = f"status/node_state[@uname='{node}']/transient_attributes/instance_attributes/nvpair"
+    return [(pair.get("name", ""), pair.get("value", "")) for pair in root.iterfind(path)]

@@ -14,6 +14,7 @@ from hadb_core.pacemaker import cib_holds
 from hadb_core.pacemaker.cib_facts import facts
 from hadb_core.pacemaker.cib_simulation import Action
 from hadb_core.pacemaker.cib_values import INFINITY, milliseconds, score
+from hadb_core.pacemaker.cib_xml import transient_attributes
 from hadb_core.resources import GROUP
 
 _ENDS = ("stop", "fence")
@@ -143,11 +144,9 @@ def failure_timeout(root: ET.Element) -> int:
 def _fail_counts(root: ET.Element, node: str) -> dict[str, int]:
     """Return how often each resource has failed on a node, all its operations together."""
     found: dict[str, int] = {}
-    for pair in root.iterfind(
-        f"status/node_state[@uname='{node}']/transient_attributes/instance_attributes/nvpair"
-    ):
-        kind, _, rest = pair.get("name", "").partition("fail-count-")
+    for attribute, value in transient_attributes(root, node):
+        kind, _, rest = attribute.partition("fail-count-")
         if rest and not kind:
             name = rest.partition("#")[0]
-            found[name] = min(INFINITY, found.get(name, 0) + (score(pair.get("value", "")) or 0))
+            found[name] = min(INFINITY, found.get(name, 0) + (score(value) or 0))
     return found
