@@ -52,7 +52,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
 
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
-        ``reservations``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``.
+        ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``.
     pillar
         What counts besides the minion's own for this job, as for ``state.apply``.
 
@@ -325,6 +325,7 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "cluster": lambda settings: __salt__["pacemaker.status"](),
     "clients": _clients,
     "reservations": _reservations,
+    "sbd": lambda settings: __salt__["sbd.status"](settings),
     "takeover": lambda settings: __salt__["pacemaker.takeover"](),
     "unfit": _unfit,
     "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),

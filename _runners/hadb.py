@@ -30,7 +30,7 @@ from hadb_core.status import headline, standstill
 __virtualname__ = "hadb"
 
 # The topics of the preflight before anything is installed.
-_PREFLIGHT = ["system", "luns", "bmc", "cipher_zero", "configuration", "settings"]
+_PREFLIGHT = ["system", "luns", "sbd", "bmc", "cipher_zero", "configuration", "settings"]
 
 
 def __virtual__() -> str:
@@ -206,7 +206,10 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     findings = {proof: proofs.prove(proof, settings, facts) for proof in proofs.TOPICS}
     findings["clients"] += takeover.of_service(facts, "down")
     result = {proof: report(found) if found else "proven" for proof, found in findings.items()}
-    warnings = takeover.warnings(facts)
+    # "proven" would read as if this site had SBD.
+    if "sbd" not in settings["fencing"] and not findings["sbd"]:
+        del result["sbd"]
+    warnings = [*takeover.warnings(facts), *cib_fencing.lone_level(settings)]
     if warnings:
         result["warnings"] = report(warnings)
     return _failed(result) if any(findings.values()) else result
@@ -241,7 +244,7 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     if lacking:
         return _failed({"pillar": "valid", "preflight": "\n".join(lacking)})
     document = master["hadb.document"]()
-    remarks = list(account_faults.remarks(document["database"]))
+    remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
     pillar: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     facts = master["hadb_master.facts"](_PREFLIGHT)
     found = [*preflight.check(document, facts), *_silent_device(master, document)]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any
 
 import hadb_salt
@@ -36,6 +37,8 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
     The database stays where it went. Refuses before anything happens when the other node could not take over now. Interrupted, it
     leaves a cluster that looks after itself. ``warnings`` names a BMC that is too slow for ``hadb:fencing:delay``.
 
+    With SBD each node is also reset by its watchdog while it is passive, which costs clients nothing.
+
     CLI Example:
 
     .. code-block:: bash
@@ -48,10 +51,16 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
     first, second = pair.passive, pair.active
     pair.refuse_unable(first)
     pair.refuse_to_end((first, second), "fence each node by itself, {} last: docs/howto/test-fencing.md")
+    has_sbd = "sbd" in pair.settings["fencing"]
     if test or not yes:
         plan = f"{first} would be fenced, then {second}, from which the database would fail over to {first}"
+        plan += "; while passive, each would also be reset by its watchdog" if has_sbd else ""
         return {"result": f"{plan}: in a maintenance window, `salt-run hadb.drill yes=True`"}
-    outages = {node: _lost(pair, node) for node in (first, second)}
+    outages, resets = {}, {}
+    for node in (first, second):
+        outages[node] = _lost(pair, node)
+        if has_sbd:
+            resets[node] = _reset_by_watchdog(pair, node)
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return proofs
@@ -61,6 +70,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
         **({"warnings": slow} if slow else {}),
         "result": f"Drill passed: both nodes were fenced and rejoined; {first} has the database",
         "outage": outages,
+        **({"sbd": resets} if resets else {}),
     }
 
 
@@ -84,3 +94,27 @@ def _lost(pair: Pair, node: str) -> str:
     say(f"Downtime: {outage}")
     pair.wait_able(node, BOOTED)
     return outage
+
+
+def _reset_by_watchdog(pair: Pair, node: str) -> str:
+    """Prove both halves of SBD on the passive node: it reads its mailbox, and its watchdog fires within ``msgwait``."""
+    survivor = pair.other(node)
+    if pair.do("pacemaker.takeover", through=survivor)["active"] != survivor:
+        raise HadbError(
+            f"the database is not on {survivor}, so the watchdog of {node} was not tried: `salt-run hadb.status`"
+        )
+    msgwait = pair.do("sbd.ping", node, through=survivor)
+    say(f"{node} reads its SBD mailbox. Suspending its sbd, so that the watchdog resets it ...")
+    pair.do("sbd.stall", confirm=node, through=node)
+    began = time.monotonic()
+    while node in pair.do("corosync.membership", through=survivor)["members"]:
+        if time.monotonic() - began > msgwait:
+            pair.do("pacemaker.fence", node, confirm=node, by="hadb.drill", through=survivor)
+            raise HadbError(
+                f"the watchdog of {node} has not reset it within {msgwait} s, so SBD cannot be trusted; it was fenced instead. "
+                "What to do: name a watchdog that works under hadb:fencing:sbd:watchdog, or take SBD off (docs/howto/sbd.md)"
+            )
+        time.sleep(1)
+    seconds = time.monotonic() - began
+    pair.wait_able(node, BOOTED)
+    return f"reset by its watchdog within {seconds:.0f} s"

@@ -220,7 +220,7 @@ def proven(name, proof, within=0):
     The check of one step passes on both nodes.
 
     proof
-        ``nodes``, ``volume``, ``membership``, ``cluster``, ``fencing``, ``reservations``, ``placement``, ``clients`` or ``takeover``.
+        ``nodes``, ``volume``, ``membership``, ``cluster``, ``fencing``, ``reservations``, ``sbd``, ``placement``, ``clients`` or ``takeover``.
     within
         Seconds to wait for it; what just has been started needs some.
 

@@ -23,6 +23,16 @@ hadb {{ unit }} does not start at boot any more:
   service.disabled:
     - name: {{ unit }}
 {% endfor %}
+{% if salt["file.file_exists"]("/etc/systemd/system/sbd.service.d/hadb.conf") %}
+hadb sbd does not start at boot any more:
+  service.disabled:
+    - name: sbd
+{% endif %}
+{% if salt["sbd.lun"]() %}
+hadb leaves no configuration of sbd:
+  file.absent:
+    - name: /etc/default/sbd
+{% endif %}
 {% for unit in ("hadb-fitness.service", "hadb-monitor.service", "hadb-backup.timer", "hadb-log.path", "hadb-log.service") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
 hadb leaves no running {{ unit }}:
   service.dead:
@@ -37,7 +47,7 @@ hadb leaves {{ unit }} to its package:
 {% for path in (
     "/usr/sbin/policy-rc.d", "/etc/needrestart/conf.d/hadb.conf", "/usr/sbin/hadb-status", "/usr/sbin/fence_hadb", "/usr/sbin/fence_hadb_reservation", "/usr/lib/hadb", "/usr/lib/ocf/resource.d/hadb",
     "/etc/hadb", "/etc/corosync/corosync.conf", "/etc/corosync/authkey", "/var/lib/corosync/ringid_1", "/var/lib/corosync/ringid_2", "/run/corosync-ringid", "/etc/corosync/qdevice/net/nssdb",
-    "/etc/network/interfaces.d/hadb-heartbeat",
+    "/etc/network/interfaces.d/hadb-heartbeat", "/etc/systemd/system/sbd.service.d/hadb.conf", "/etc/udev/rules.d/90-hadb-softdog.rules",
     "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",

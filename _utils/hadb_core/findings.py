@@ -24,6 +24,7 @@ _WARNINGS = {
     *("vip-conflict", "vip-unreachable", "gateway-lost", "certificate-expiring", "certificate-expired"),
     # The next failover.
     *("monitor-stopped", "rule-missing", "pinned", "quorum-device", "server-newer", "time-zone"),
+    *("sbd-stopped", "one-fencing-level"),
     # Storage.
     *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
     # Backups.

@@ -14,16 +14,22 @@
 
 {{ check("no other run is under way", "hadb.turn_taken") }}
 {{ check("modules are on both nodes", "hadb.modules_synced", nodes=nodes) }}
-{{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns"]) }}
+{{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "sbd"]) }}
 {{ check("nothing would be lost", "hadb.adoptable", nodes=nodes) }}
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}
 {{ check("preflight of fencing has passed", "hadb.preflight_passed", topics=["bmc", "cipher_zero"]) }}
 {{ step("cluster lets everything run on", one, "hadb.cluster.adoption_begun") }}
 {{ step("nodes are prepared", both, "hadb") }}
 {{ check("Corosync key is the same on both nodes", "corosync.authkey_agreed", nodes=nodes, bootstrap=hadb.bootstrap_node) }}
+{% if hadb.fencing.sbd is defined %}
+{{ check("SBD is on both nodes", "sbd.agreed", nodes=nodes) }}
+{% endif %}
 {{ step("Corosync stops where its file needs that", both, "hadb.cluster.paused") }}
 {{ step("Corosync and Pacemaker run", both, "hadb.cluster.start") }}
 {{ check("both nodes are online", "hadb.proven", proof="cluster", within=180) }}
+{% if hadb.fencing.sbd is defined %}
+{{ check("sbd watches both nodes", "hadb.proven", proof="sbd", within=30) }}
+{% endif %}
 {{ step("cluster is hadb's", one, "hadb.cluster.adopted") }}
 {{ check("fencing answers for the right node", "hadb.proven", proof="fencing", within=240) }}
 {{ check("database runs on one node", "hadb.proven", proof="placement", within=60) }}

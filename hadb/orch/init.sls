@@ -16,7 +16,7 @@
 {{ check("no other run is under way", "hadb.turn_taken") }}
 {{ look("there is something to do", nodes, ["hadb.package.bmc", "hadb", "hadb.cluster", "hadb.cluster.start", "hadb.cluster.cib"]) }}
 {{ check("modules are on both nodes", "hadb.modules_synced", nodes=nodes) }}
-{{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "configuration"]) }}
+{{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "sbd", "configuration"]) }}
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}
 {# Here and below: also after a step that changed nothing. It may have waited for what a killed run left under way on the nodes,
     and what was asked before it is out of date then. #}
@@ -27,6 +27,9 @@
 {{ step("volume and database exist", both, "hadb.cluster") }}
 {{ step("partitions are known to both nodes", both, "hadb.storage.partitions", follows_up=True) }}
 {{ check("volume is seen by both and open on none but its owner", "hadb.proven", proof="volume") }}
+{% if hadb.fencing.sbd is defined %}
+{{ check("SBD is on both nodes", "sbd.agreed", nodes=nodes) }}
+{% endif %}
 {{ step("Corosync and Pacemaker run", both, "hadb.cluster.start") }}
 {{ check("membership holds over every link", "hadb.proven", proof="membership", within=60) }}
 {% if hadb.corosync.quorum_device is defined %}
@@ -37,7 +40,13 @@
 {% if hadb.fencing.reservations %}
 {{ check("LUNs can be reserved", "hadb.preflight_passed", topics=["reservations"]) }}
 {% endif %}
+{% if hadb.fencing.sbd is defined %}
+{{ check("sbd watches both nodes", "hadb.proven", proof="sbd", within=30) }}
+{% endif %}
 {{ step("cluster is configured", [nodes[hadb.bootstrap_node]], "hadb.cluster.cib") }}
+{% if hadb.fencing.sbd is not defined %}
+{{ check("SBD is on no node", "sbd.agreed", nodes=nodes) }}
+{% endif %}
 {{ check("fencing answers for the right node", "hadb.proven", proof="fencing", within=240) }}
 {{ check("database runs on one node", "hadb.proven", proof="placement", within=300) }}
 {% if hadb.fencing.reservations %}

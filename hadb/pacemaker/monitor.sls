@@ -26,6 +26,7 @@
     "witnesses": witnesses,
     "ours": ours | sort,
     "failover_after": hadb.storage.get("failover_after", 0),
+    "sbd": hadb.fencing.sbd is defined,
   } %}
 include:
   - hadb.package

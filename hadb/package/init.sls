@@ -3,6 +3,7 @@
 {% set wanted = hadb.packages.base + hadb.packages.storage + hadb.packages.cluster + hadb.packages.fencing
     + hadb.packages["database_" ~ hadb.database.flavour] %}
 {% if hadb.fencing.reservations %}{% set wanted = wanted + hadb.packages.reservations %}{% endif %}
+{% if hadb.fencing.sbd is defined %}{% set wanted = wanted + hadb.packages.sbd %}{% endif %}
 {% if hadb.fencing.agent == "fence_redfish" %}{% set wanted = wanted + hadb.packages.fencing_redfish %}{% endif %}
 {% if hadb.fencing.get("protocol") == "redfish" %}{% set wanted = wanted + hadb.packages.fencing_curl %}{% endif %}
 {% if hadb.heartbeat.mode == "bond" %}{% set wanted = wanted + hadb.packages.bond %}{% endif %}
@@ -13,6 +14,9 @@ include:
   - hadb.package.hold
   - hadb.database.user
   - hadb.database.service
+{% if hadb.fencing.sbd is defined %}
+  - hadb.package.sbd
+{% endif %}
 
 hadb packages are whole:
   hadb.packages_whole:
@@ -28,3 +32,6 @@ hadb packages are installed:
       - hadb: hadb packages are whole
       - sls: hadb.database.user
       - sls: hadb.database.service
+{% if hadb.fencing.sbd is defined %}
+      - sls: hadb.package.sbd
+{% endif %}

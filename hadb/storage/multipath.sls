@@ -5,10 +5,14 @@ include:
   - hadb.pillar
   - hadb.package
 {% if hadb.storage.multipath.manage %}
+{# SBD's LUN keeps its map until sbd is off, also when the pillar has lost it already. #}
+{% set of_sbd = [hadb.fencing.get("sbd", {}).get("wwid"), salt["sbd.lun"]()] | select | unique | list %}
+{% set luns = hadb.storage.luns | list %}
+{% for wwid in of_sbd %}{% do luns.append({"wwid": wwid}) %}{% endfor %}
 
 hadb multipath is configured:
   hastorage.multipath_configured:
-    - luns: {{ hadb.storage.luns | json }}
+    - luns: {{ luns | json }}
     - settings: {{ hadb.storage.multipath | json }}
 {% if hadb.fencing.reservations %}
     - cluster_name: {{ hadb.cluster_name | json }}

@@ -15,6 +15,7 @@ from hadb_core.pacemaker.cib_objections import parameters
 from hadb_core.pacemaker.cib_values import boolean, canonical, old_property_name
 from hadb_core.pacemaker.cib_wanted import TAG, Wanted
 from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
+from hadb_core.storage import sbd
 
 _NEXT_START = "at the resource's next start"
 # What the stock agents call hadb's parameters.
@@ -24,6 +25,7 @@ _CALLED = {
     "ipaddr": "ip",
     "login": "username",
     "userid": "username",
+    "sbd_device": "devices",
 }
 # With another value hadb's resource would be another thing: where the pillar has it.
 _IDENTITY = {
@@ -42,12 +44,12 @@ _OF_THE_AGENT = {
     SERVER: r"(client_binary|test_table|test_user|test_passwd|enable_creation|additional_parameters)=.*",
     "vip": r"(arp_\w+|nodad|flush_routes|run_arping)=.*",
     "fence": r"(pcmk_\w+|passw(or)?d(_script)?|\w+_timeout|power_wait|delay|action|method|hostname|retry_on|verbose)=.*"
-    r"|ipport=623|interface=lanplus",
+    r"|ipport=623|interface=lanplus|(sbd_path|timeout_bypass)=.*",
 }
 _POLICIES = ("resource-stickiness", "migration-threshold", "failure-timeout", "priority", "multiple-active")
 _SETS = {"instance_attributes": "param", "meta_attributes": "meta"}
-_SBD = ("fence_sbd", "external/sbd", "fence_watchdog")
-_NO_SBD = "hadb does not support SBD; fence by BMCs or another device, and switch SBD off first"
+_DISKLESS = "hadb runs SBD with a LUN only, which does not need this; remove it first"
+_NAME_THE_LUN = f"write the WWID of its LUN as {sbd.KEY}, or switch SBD off first"
 
 
 def items(root: ET.Element, wanted: Wanted) -> Iterator[Item]:
@@ -57,6 +59,7 @@ def items(root: ET.Element, wanted: Wanted) -> Iterator[Item]:
         pair.set("value", shown(pair.get("name", ""), pair.get("value")) or "")
     old = cib_adopt.predecessor(root, wanted)
     yield from _obstacles(root, old)
+    yield from _sbd(root, wanted)
     rebound = dict(zip(old.bound, old.rebound, strict=True))
     for element in old.objects:
         if element in rebound:
@@ -79,14 +82,6 @@ def _obstacles(root: ET.Element, old: Predecessor) -> Iterator[Item]:
             None,
             "compare mount point and data directory with the pillar",
         )
-    for device in (one for one in root.iter("primitive") if one.get("type") in _SBD):
-        yield refused(label(device), device.get("type"), _NO_SBD)
-    for pair in root.iterfind("configuration//nvpair"):
-        name, value = old_property_name(pair.get("name", "")), pair.get("value", "")
-        if (name == "stonith-watchdog-timeout" and value.strip("0s")) or (
-            name == "have-watchdog" and boolean(value)
-        ):
-            yield refused(f"property {name}", value, _NO_SBD)
     held = [*cib_merge.properties(root), *root.iterfind("configuration/nodes//nvpair")]
     for pair in (one for one in held if one.get("name") in ("maintenance-mode", "maintenance")):
         if boolean(pair.get("value", "")):
@@ -95,6 +90,22 @@ def _obstacles(root: ET.Element, old: Predecessor) -> Iterator[Item]:
                 pair.get("value"),
                 "an adoption would end your maintenance; end it first",
             )
+
+
+def _sbd(root: ET.Element, wanted: Wanted) -> Iterator[Item]:
+    """Yield what of a pair's SBD hadb would not carry on. The preflight compares its LUN with the pillar's."""
+    is_wanted = any(one.get("type") in sbd.AGENTS for one in wanted.resources)
+    for device in root.iter("primitive"):
+        if device.get("type") == "fence_watchdog":
+            yield refused(label(device), device.get("type"), _DISKLESS)
+        elif device.get("type") in sbd.AGENTS and not is_wanted:
+            yield refused(label(device), device.get("type"), _NAME_THE_LUN)
+    for pair in root.iterfind("configuration//nvpair"):
+        name, value = old_property_name(pair.get("name", "")), pair.get("value", "")
+        if name == "stonith-watchdog-timeout" and value.strip("0s"):
+            yield refused(f"property {name}", value, _DISKLESS)
+        elif name == "have-watchdog" and boolean(value) and not is_wanted:
+            yield refused(f"property {name}", value, _NAME_THE_LUN)
 
 
 def _resource(element: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator[Item]:
@@ -132,7 +143,9 @@ def _successors(element: ET.Element, successor: str, wanted: Wanted) -> list[ET.
     every = [one for top in wanted.resources for one in top.iter() if one.tag in ("primitive", "group")]
     if element.get("class") != "stonith":
         return [one for one in every if one.get("id") == successor]
+    is_sbd = element.get("type") in sbd.AGENTS
     devices = [one for one in every if one.get("class") == "stonith"]
+    devices = [one for one in devices if (one.get("type") in sbd.AGENTS) == is_sbd] or devices
     return [
         one for one in devices if cib_adopt.speaks_of(element, [parameters(one)["pcmk_host_list"]])
     ] or devices

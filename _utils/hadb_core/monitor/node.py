@@ -29,6 +29,8 @@ class Node:
         Addresses of the nodes and their BMCs, which say nothing about clients.
     witnesses
         By VIP: the hosts that the pillar names.
+    sbd
+        Whether the pillar has SBD.
     """
 
     nodes: list[str]
@@ -41,6 +43,7 @@ class Node:
     ours: list[str]
     failover_after: int
     witnesses: dict[str, list[str]] = field(default_factory=dict)
+    sbd: bool = False
     name: str = field(default_factory=socket.gethostname)
 
     def __post_init__(self) -> None:

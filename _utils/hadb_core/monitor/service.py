@@ -118,7 +118,7 @@ class Monitor:
             found = [*self._server.findings(), *conflicts, self._votes.finding]
         else:
             found = [self._vips.finding() if self._link.state == reach.OK else None]
-        return [one for one in (*found, self._certificate.finding()) if one]
+        return [one for one in (*found, self._certificate.finding(), fencing.missing_sbd(self._node)) if one]
 
     def _reach(self, is_stalled: bool) -> reach.Reach:
         is_blind = self._link.state == reach.OK and not all(one.witnesses for one in self._segments)

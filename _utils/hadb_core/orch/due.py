@@ -8,7 +8,7 @@ from typing import Any
 from hadb_core.orch import first_look, preflight, proofs
 
 _PREFLIGHT = ("system", "luns", "configuration", "bmc", "cipher_zero")
-_BUILT = ("volume", "membership", "cluster", "fencing", "reservations", "placement")
+_BUILT = ("volume", "membership", "cluster", "fencing", "reservations", "sbd", "placement")
 _PROOFS = (*_BUILT, "clients")
 TOPICS = tuple(dict.fromkeys((*_PREFLIGHT, *(topic for proof in _BUILT for topic in proofs.TOPICS[proof]))))
 """What to ask both nodes for; ``clients`` they add by themselves where the database runs."""

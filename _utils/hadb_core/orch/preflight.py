@@ -15,7 +15,7 @@ from hadb_core.errors import Refused
 from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
 from hadb_core.pillar import interfaces
 from hadb_core.pillar.document import digest, peer_of
-from hadb_core.storage import reservation
+from hadb_core.storage import reservation, sbd, sbd_plan
 from hadb_core.storage.block_lun import stage
 from hadb_core.storage.storage_plan import staying
 
@@ -35,7 +35,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
     document
         The merged document, already valid.
     facts
-        ``{node: {topic: ...}}`` with the topics ``system``, ``luns``, ``bmc``, ``cipher_zero``, ``reservations``,
+        ``{node: {topic: ...}}`` with the topics ``system``, ``luns``, ``bmc``, ``cipher_zero``, ``reservations``, ``sbd``,
         ``configuration`` and ``settings`` (any may be missing, then it is not looked at); a node that could not tell
         has ``minion`` instead, or is missing.
     """
@@ -59,6 +59,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _lun_contents,
         _bmcs,
         _reserved,
+        _sbd,
         _configuration,
         _settings,
     )
@@ -329,6 +330,12 @@ def _reserved(document: Document, facts: Facts) -> Iterator[Finding]:
                     ", ".join(others),
                     "somebody else reserves this LUN: make sure who, before it is taken away (docs/runbook.md)",
                 )
+
+
+def _sbd(document: Document, facts: Facts) -> Iterator[Finding]:
+    if wanted := sbd.wanted(document):
+        for node, known in facts.items():
+            yield from sbd_plan.obstacles(node, wanted, known["sbd"]) if "sbd" in known else ()
 
 
 def _configuration(document: Document, facts: Facts) -> Iterator[Finding]:

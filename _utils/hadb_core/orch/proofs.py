@@ -14,7 +14,7 @@ from hadb_core.orch import preflight, takeover
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pacemaker.cib_fencing import RESERVATIONS
 from hadb_core.pillar.document import peer_of
-from hadb_core.storage import reservation
+from hadb_core.storage import reservation, sbd, sbd_plan
 
 Document = Mapping[str, Any]
 Facts = Mapping[str, Mapping[str, Any]]
@@ -27,6 +27,7 @@ TOPICS = {
     "cluster": ("cluster",),
     "fencing": ("cluster", "bmc"),
     "reservations": ("reservations", "cluster"),
+    "sbd": ("sbd",),
     "placement": ("cluster", "volume", "system"),
     "clients": ("clients",),
     "takeover": ("unfit", "certificates"),
@@ -214,6 +215,8 @@ def _ready(document: Document, node: str, name: str, device: Mapping[str, Any] |
     peer = peer_of(document, node)
     if device is None or not device["active"] or device["failed"]:
         by_hand = f"salt-call pacemaker.device_faults {peer}"
+        if name in cib_devices.of_sbd(document, peer):
+            by_hand = "salt-call sbd.status"
         if name == f"fence-{peer}":
             by_hand = f"salt-call ipmitool.power_status {document['nodes'][peer]['bmc']['address']}"
         yield Finding(
@@ -278,6 +281,12 @@ def _reservations(document: Document, facts: Facts) -> Iterator[Finding]:
                 f"on {lun['keys'].count(own)}",
                 f"`multipathd getprstatus map {wwid}` on {owner}; what is written over a path without registration is refused",
             )
+
+
+def _sbd(document: Document, facts: Facts) -> Iterator[Finding]:
+    """sbd watches its slot on both nodes, or on neither where the pillar has no SBD."""
+    for node in document["nodes"]:
+        yield from sbd_plan.unproven(node, sbd.wanted(document), facts[node]["sbd"])
 
 
 def _placement(document: Document, facts: Facts) -> Iterator[Finding]:
@@ -361,6 +370,7 @@ _PROOFS: dict[str, Callable[[Document, Facts], Iterator[Finding]]] = {
     "cluster": _cluster,
     "fencing": _fencing,
     "reservations": _reservations,
+    "sbd": _sbd,
     "placement": _placement,
     "clients": _clients,
     "takeover": lambda document, facts: iter(takeover.findings(facts)),

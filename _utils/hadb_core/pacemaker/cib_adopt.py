@@ -14,6 +14,7 @@ from hadb_core.pacemaker.cib_merge import owned
 from hadb_core.pacemaker.cib_objections import parameters
 from hadb_core.pacemaker.cib_wanted import Wanted
 from hadb_core.resources import GROUP, SERVER
+from hadb_core.storage import sbd
 
 # Of systemd's and the older standards: such a resource names no data directory.
 _SERVERS = frozenset(("mariadb", "mysql", "mysqld"))
@@ -124,8 +125,11 @@ def _others(root: ET.Element, wanted: Wanted) -> Iterator[str]:
     """Yield what is replaced without having anything of hadb's: fencing devices, equal names."""
     ours = {item.get("id") for top in wanted.resources for item in top.iter()}
     targets = {*wanted.nodes, *(parameters(item).get("ip", "") for item in wanted.resources if _fences(item))}
+    has_sbd = any(item.get("type") in sbd.AGENTS for item in wanted.resources)
     for item in root.iterfind("configuration/resources//primitive"):
-        if item.get("id") in ours or (_fences(item) and speaks_of(item, targets)):
+        # An SBD device usually names no node: it has their slots.
+        is_replaced = speaks_of(item, targets) or (has_sbd and item.get("type") in sbd.AGENTS)
+        if item.get("id") in ours or (_fences(item) and is_replaced):
             yield item.get("id", "")
 
 

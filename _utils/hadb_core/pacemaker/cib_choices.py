@@ -51,7 +51,7 @@ def _properties(properties: Mapping[str, Any]) -> Iterator[Choice]:
         old, given = old_property_name(name), text(value)
         why, remedy = property_doubt(old, given)
         if old == "stonith-watchdog-timeout" and milliseconds(given) != 0:
-            why = f"{given} stops Pacemaker and Corosync on both nodes for good, because hadb runs no watchdog daemon (sbd)"
+            why = f"{given} is for diskless SBD, which hadb does not run; on a node without sbd it stops Pacemaker and Corosync for good"
             remedy = "remove the line"
         if why:
             yield Choice(f"hadb:pacemaker:properties:{name}", why, remedy, "property", old, given)

@@ -28,7 +28,12 @@ def others(document: Document, node: str) -> Mapping[str, Any]:
 def names(document: Document, node: str) -> list[str]:
     """Return what the cluster calls the devices that fence a node; the BMC's comes first."""
     bmc = [f"fence-{node}"] if "bmc" in document["nodes"][node] else []
-    return bmc + [f"fence-{node}-{name}" for name in others(document, node)]
+    return [*bmc, *(f"fence-{node}-{name}" for name in others(document, node)), *of_sbd(document, node)]
+
+
+def of_sbd(document: Document, node: str) -> list[str]:
+    """Return the name of the device that sends a node its poison pill, or nothing."""
+    return [f"fence-{node}-sbd"] if document["fencing"].get("sbd") else []
 
 
 def parameters(document: Document, node: str, name: str) -> dict[str, str]:

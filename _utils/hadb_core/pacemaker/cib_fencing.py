@@ -6,9 +6,10 @@ import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core.findings import Finding
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pacemaker.cib_primitive import primitive, text
-from hadb_core.storage import reservation
+from hadb_core.storage import reservation, sbd
 
 # The wrapper that adds the BMC's password from a 0600 file; hadb.fencing installs it.
 IPMITOOL = "/usr/lib/hadb/ipmitool"
@@ -22,6 +23,9 @@ RESERVATIONS = "fence-reservations"
 _COMMANDS = 60
 # Seconds for a monitor: a slow machine is not a failed one (decision 0022), and nobody waits for it.
 _PATIENCE = 60
+# Seconds by which one node's poison pill is later, so that two nodes that have lost each other do not reset each other.
+# sbd reads its mailbox every second.
+_PILL_DELAY = 4
 
 
 def properties(document: Mapping[str, Any]) -> dict[str, str]:
@@ -38,7 +42,8 @@ def properties(document: Mapping[str, Any]) -> dict[str, str]:
 def devices(document: Mapping[str, Any], node: str) -> list[ET.Element]:
     """Return the devices that fence ``node``; see :func:`hadb_core.pacemaker.cib_wanted.wanted` for the document."""
     bmc = [_bmc(document, node)] if "bmc" in document["nodes"][node] else []
-    return bmc + [_other(document, node, name) for name in cib_devices.others(document, node)]
+    others = [_other(document, node, name) for name in cib_devices.others(document, node)]
+    return [*bmc, *others, *_sbd(document, node)]
 
 
 def _bmc(document: Mapping[str, Any], node: str) -> ET.Element:
@@ -67,8 +72,23 @@ def _other(document: Mapping[str, Any], node: str, name: str) -> ET.Element:
     return _device(document, node, f"fence-{node}-{name}", agent, params)
 
 
-def _device(document: Mapping[str, Any], node: str, name: str, agent: str, params: Mapping[str, str]) -> ET.Element:
-    fencing, limits = document["fencing"], _limits({**document["fencing"], "agent": agent})
+def _sbd(document: Mapping[str, Any], node: str) -> list[ET.Element]:
+    """Return the device that sends a node its poison pill, or nothing."""
+    wanted = sbd.wanted(document)
+    if wanted is None:
+        return []
+    limit = wanted.longest_msgwait + _PILL_DELAY + 10
+    params = {"devices": wanted.device, "power_timeout": text(limit)}
+    if gives_head_start(document) and node == min(document["nodes"]):
+        params["pcmk_delay_base"] = f"{node}:{_PILL_DELAY}s"
+    return [_device(document, node, name, "fence_sbd", params, timeout=limit) for name in cib_devices.of_sbd(document, node)]
+
+
+def _device(
+    document: Mapping[str, Any], node: str, name: str, agent: str, params: Mapping[str, str], **own: int
+) -> ET.Element:
+    """Return a device; ``own`` is what counts for it in place of ``hadb:fencing``."""
+    fencing, limits = document["fencing"], _limits({**document["fencing"], "agent": agent, **own})
     every = {
         **params,
         "pcmk_host_list": node,
@@ -98,9 +118,9 @@ def _redfish(bmc: Mapping[str, Any]) -> dict[str, str]:
 
 
 def extra_properties(document: Mapping[str, Any]) -> dict[str, str]:
-    """Return the cluster properties that come and go with ``hadb:fencing:reservations``."""
+    """Return the cluster properties that come and go with ``hadb:fencing:reservations`` and ``hadb:fencing:sbd``."""
     # A node that hears that it was fenced, and lives, was lied about: it must not only stop its cluster.
-    return {"fence-reaction": "panic"} if reservation.wanted(document) else {}
+    return {"fence-reaction": "panic"} if reservation.wanted(document) or sbd.wanted(document) else {}
 
 
 def reservation_devices(document: Mapping[str, Any]) -> list[ET.Element]:
@@ -126,7 +146,7 @@ def reservation_devices(document: Mapping[str, Any]) -> list[ET.Element]:
 
 
 def levels(document: Mapping[str, Any]) -> list[ET.Element]:
-    """Return the fencing levels: each node's BMC, then what the pillar has beside it, then the array. One device needs none."""
+    """Return the fencing levels: each node's BMC, then what the pillar has beside it, SBD, and the array. One device needs none."""
     each = {node: _levels(document, node) for node in sorted(document["nodes"])}
     if all(len(found) == 1 and "," not in found[0] for found in each.values()):
         return []
@@ -138,9 +158,18 @@ def levels(document: Mapping[str, Any]) -> list[ET.Element]:
 
 
 def _levels(document: Mapping[str, Any], node: str) -> list[str]:
-    found, bmcs = cib_devices.names(document, node), int("bmc" in document["nodes"][node])
+    pill, bmcs = cib_devices.of_sbd(document, node), int("bmc" in document["nodes"][node])
+    found = [name for name in cib_devices.names(document, node) if name not in pill]
     array = [RESERVATIONS] if reservation.wanted(document) else []
-    return [",".join(level) for level in (found[:bmcs], found[bmcs:], array) if level]
+    return [",".join(level) for level in (found[:bmcs], found[bmcs:], pill, array) if level]
+
+
+def lone_level(document: Mapping[str, Any]) -> list[Finding]:
+    """Return a warning where a BMC is all that can fence a node."""
+    if not any("bmc" in known and len(_levels(document, node)) == 1 for node, known in document["nodes"].items()):
+        return []
+    found = "only BMCs fence: when a server loses its power together with its BMC, the failover waits for a human"
+    return [Finding("cluster", "one-fencing-level", "", found, f"add {sbd.KEY} (docs/howto/sbd.md)")]
 
 
 def _ours(fencing: Mapping[str, Any]) -> bool:

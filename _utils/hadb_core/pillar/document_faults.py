@@ -19,7 +19,7 @@ from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_nodes import NODE
 from hadb_core.pillar.validate import walk
 from hadb_core.pillar.wording import fault, line, shown
-from hadb_core.storage import reservation
+from hadb_core.storage import reservation, sbd
 
 Document = Mapping[str, Any]
 # More than a human reads at once.
@@ -104,6 +104,7 @@ def _unfit(document: Document) -> Iterator[str]:
     yield from _database(document["database"])
     yield from _backup(document)
     yield from _reservations(document)
+    yield from _sbd(document)
     yield from _one_bmc(document["nodes"])
     yield from _redfish(document)
     yield from property_faults.faults(document)
@@ -192,6 +193,16 @@ def _backup(document: Document) -> Iterator[str]:
     if PurePosixPath(mount) in (PurePosixPath(directory), *PurePosixPath(directory).parents):
         wrong = f"is {directory}, on the volume that it is a backup of"
         yield fault(path, wrong, "directory: /backup")
+
+
+def _sbd(document: Document) -> Iterator[str]:
+    wanted, storage = sbd.wanted(document), document["storage"]
+    if wanted is None:
+        return
+    if wanted.wwid in (*(lun["wwid"] for lun in storage["luns"]), *storage["multipath"]["extra_wwids"]):
+        yield f"{sbd.KEY}: {wanted.wwid} is also under hadb:storage; SBD needs a small LUN of its own"
+    for name in (name for name, node in document["nodes"].items() if "sbd" in node.get("fencing", {})):
+        yield f"hadb:nodes:{name}:fencing:sbd: has the name of the device that {sbd.KEY} adds; rename or remove it"
 
 
 def _reservations(document: Document) -> Iterator[str]:

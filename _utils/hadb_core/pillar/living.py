@@ -14,6 +14,7 @@ from hadb_core.pacemaker.cib_values import milliseconds
 from hadb_core.pillar import living_server
 from hadb_core.pillar.discovery import Seen
 from hadb_core.pillar.schema import COROSYNC, PACEMAKER
+from hadb_core.storage import sbd
 from hadb_core.storage.lvm_report import split_dm_name
 
 _TODO = living_server.TODO
@@ -157,6 +158,7 @@ def _node(
 ) -> dict[str, Any]:
     name = node["hostname"]
     devices = [item for item in resources if item.kind == "stonith" and _aims_at(item, name)]
+    devices = [item for item in devices if item.agent not in sbd.AGENTS]
     others = {_short(item.name): _device(item, name) for item in devices if not _is_bmc(item)}
     device = _first(devices, _is_bmc)
     params = device.params if device else {}
@@ -352,6 +354,8 @@ def _fencing(resources: Sequence[Resource]) -> dict[str, Any]:
     found: dict[str, Any] = {"cipher": int(ciphers.pop())} if len(ciphers) == 1 else {}
     if any(item.params.get("pcmk_reboot_action") == "off" for item in resources):
         found["action"] = "off"
+    if device := _first(resources, lambda item: item.agent in sbd.AGENTS):
+        found["sbd"] = sbd.wwid_in(_one_of(device.params, "devices", "sbd_device")) or _TODO
     return {"fencing": found} if found else {}
 
 

@@ -333,6 +333,34 @@ FENCING = record(
         "reservations": flag(
             "Reserve the LUNs for the node with the volume (SCSI-3 persistent reservations), and fence by them where the BMC fails."
         ),
+        "sbd": record(
+            "SBD, the fencing level after the BMC, for a server that loses its power together with its BMC.",
+            {
+                "wwid": text(
+                    "A small blank LUN that both nodes see; 10 MiB are enough.",
+                    r"^[A-Za-z0-9][A-Za-z0-9._:-]{7,126}$",
+                    "a WWID such as 36001405...",
+                    _WWID,
+                    "wwid",
+                ),
+                "watchdog": text(
+                    "The watchdog; default: /dev/watchdog. `softdog` is the kernel's own, which freezes with it.",
+                    r"^(softdog|/dev/watchdog[0-9]*)$",
+                    "/dev/watchdog, /dev/watchdog1 or softdog",
+                    "/dev/watchdog",
+                ),
+                "timeout": time(
+                    "Watchdog timeout, s; fencing takes twice as long. Default: multipath's `fast_io_fail_tmo` plus "
+                    "`polling_interval`, at least 10.",
+                    "s",
+                    5,
+                    300,
+                )
+                | {"example": 10},
+            },
+            ("wwid",),
+        )
+        | {"short": "wwid"},
     },
 )
 
@@ -400,6 +428,7 @@ _PACKAGES = {
     "base": "the preflight",
     "storage": "LVM and multipath",
     "reservations": "SCSI-3 reservations",
+    "sbd": "SBD",
     "cluster": "Pacemaker and Corosync",
     "fencing": "fence_ipmilan",
     "fencing_redfish": "fence_redfish",

@@ -3,6 +3,7 @@ packages:
   base: [ipmitool, iputils-ping]
   storage: [lvm2, multipath-tools, parted]
   reservations: [sg3-utils]
+  sbd: [sbd, fence-agents-sbd]
   cluster: [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents]
   fencing: [fence-agents-ipmilan]
   fencing_redfish: [fence-agents-redfish]
@@ -18,7 +19,9 @@ releases:
     packages:
       fencing: [fence-agents]   # one package for all agents
       fencing_redfish: []
+      sbd: [sbd]
   '24': &ubuntu
     packages:
       cluster: [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents-base, resource-agents-extra]
+      sbd: [sbd, fence-agents-base]
   '26': *ubuntu

@@ -224,10 +224,23 @@ def test_a_bmc_on_another_port_stays_a_device_of_the_sites():
     assert preview["refused"] == [] and '"ipport": "6230"' in json.dumps(pillar["nodes"]["db1"]["fencing"])
 
 
+@pytest.mark.parametrize("hosts", ["", '<nvpair id="h" name="pcmk_host_list" value="db1 db2"/>'])
+def test_sbd_becomes_the_level_after_the_bmcs(hosts):
+    wwid = "36001405f0e1d2c3b4a5968778695a4b3"
+    pairs = f'<nvpair id="d" name="devices" value="/dev/disk/by-id/scsi-{wwid}"/>{hosts}'
+    xml = f'<primitive id="pill" class="stonith" type="fence_sbd"><instance_attributes id="i">{pairs}'
+    cib = with_(".//resources", f"{xml}</instance_attributes></primitive>")
+    pillar, preview = adopted(cib)
+    assert pillar["fencing"]["sbd"] == wwid and "fencing" not in pillar["nodes"]["db1"]
+    assert preview["refused"] == [] and "fence-db1-sbd" in json.dumps(preview["changed"])
+    without = cib_wanted.wanted(layers(*LAYERS, "13", {**pillar, "fencing": {}}))
+    assert "as hadb:fencing:sbd" in items.by_fate(list(of_cluster.items(cib, without)))["refused"][0]
+
+
 @pytest.mark.parametrize(
     ("where", "xml", "told"),
     [
-        (".//resources", '<primitive id="sbd" class="stonith" type="fence_sbd"/>', "does not support SBD"),
+        (".//resources", '<primitive id="sbd" class="stonith" type="fence_watchdog"/>', "SBD with a LUN only"),
         (".//primitive[@class='stonith']",
          '<meta_attributes id="m"><nvpair id="n" name="provides" value="unfencing"/></meta_attributes>',
          "does not unfence"),

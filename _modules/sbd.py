@@ -1,0 +1,267 @@
+"""SBD on this node: Debian's daemon, its LUN and its watchdog. See docs/howto/sbd.md."""
+
+from __future__ import annotations
+
+import socket
+import time
+from pathlib import Path
+from typing import Any
+
+from hadb_core import files
+from hadb_core.effects import cluster, watchdog
+from hadb_core.errors import CommandFailed, NotProven, Refused, Unreadable
+from hadb_core.process import Result, run
+from hadb_core.storage import block_lun, sbd
+
+__virtualname__ = "sbd"
+
+_UNIT = "sbd.service"
+_STOP = 30  # s
+
+
+def __virtual__() -> str:
+    return __virtualname__
+
+
+def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
+    """Return how this node stands with SBD.
+
+    document
+        The merged settings; default: this minion's own.
+
+    ``wwid`` is the LUN that hadb has set sbd up for, or ``""``. Where the pillar has SBD there are also ``running``,
+    ``watchdog``, and ``lun`` with the timeouts and slots of its ``header``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' sbd.status
+    """
+    document = document or __salt__["hadb.document"]()
+    wanted, text = sbd.wanted(document), files.read(sbd.CONFIG) or ""
+    known: dict[str, Any] = {"wwid": sbd.configured_wwid(text)}
+    if not (wanted or known["wwid"]):
+        return known
+    daemon = _unit(_UNIT)
+    known["running"] = daemon["ActiveState"] == "active"
+    known["active"] = Path("/dev", document["storage"]["vg"], document["storage"]["lv"]).exists()
+    if not wanted:
+        return {**known, "holds_pacemaker": known["running"] and _holds_pacemaker(daemon)}
+    device = sbd.configured_device(text)
+    return {
+        **known,
+        "corosync": _unit("corosync.service")["ActiveState"] == "active",
+        "configured": text == sbd.config(wanted) and daemon["UnitFileState"] == "enabled",
+        "other_device": ""
+        if Path(device or wanted.device).resolve() == Path(wanted.device).resolve()
+        else device,
+        "watchdog": watchdog.described(wanted.watchdog),
+        "lun": _lun(wanted.wwid),
+    }
+
+
+def lun() -> str:
+    """Internal. Return the WWID that hadb has set sbd up for, or ``""``: it keeps its multipath map until sbd is off.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' sbd.lun
+    """
+    return sbd.configured_wwid(files.read(sbd.CONFIG) or "")
+
+
+def relied_on() -> bool:
+    """Internal. Return whether the CIB fences by SBD; without a running Pacemaker its saved CIB is asked.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' sbd.relied_on
+    """
+    if not Path("/usr/sbin/cibadmin").exists():
+        return False
+    root, _ = cluster.last_cib(__salt__["cmd.run_all"])
+    return any(one.get("type") in sbd.AGENTS for one in root.iterfind("configuration/resources//primitive"))
+
+
+def create(document: dict[str, Any]) -> None:
+    """Internal. Write SBD's header to its LUN. Refused unless the LUN is blank.
+
+    document
+        The merged settings.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call sbd.create "$(salt-call --out=json hadb.document | jq -c .local)"
+    """
+    wanted = _wanted(document)
+    if _lun(wanted.wwid) != {"header": None, "content": []}:
+        raise Refused(f"LUN {wanted.wwid} is not blank, or not seen", "`salt-run hadb.check`")
+    _run("sbd", "-d", _mapped(wanted), "-1", str(wanted.timeout), "-4", str(wanted.msgwait), "create")
+
+
+def arm(document: dict[str, Any]) -> None:
+    """Internal. Set sbd up to start with Corosync, and start it where that runs.
+
+    document
+        The merged settings.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call sbd.arm "$(salt-call --out=json hadb.document | jq -c .local)"
+    """
+    wanted = _wanted(document)
+    _mapped(wanted)
+    files.replace(sbd.CONFIG, sbd.config(wanted))
+    # This also has systemd read hadb's drop-in.
+    _run("systemctl", "enable", _UNIT)
+    if _unit("corosync.service")["ActiveState"] != "active":
+        return
+    # The unit starts only as another's dependency. A unit of the moment leaves Corosync and Pacemaker out of a failure.
+    needs = (f"--property=Requires={_UNIT}", f"--property=After={_UNIT}")
+    try:
+        _run(
+            "systemd-run",
+            "--quiet",
+            "--wait",
+            "--collect",
+            *needs,
+            "true",
+            timeout=wanted.longest_msgwait + 60,
+        )
+    except CommandFailed as error:
+        # Corosync requires sbd: one that cannot start would keep the node out of the cluster after its next boot.
+        if not relied_on():
+            files.replace(sbd.CONFIG, sbd.SWITCHED_OFF)
+        raise Refused(
+            f"sbd does not start with the watchdog {wanted.watchdog}: {_last_error()}",
+            "`journalctl -u sbd` there",
+        ) from error
+
+
+def disarm() -> None:
+    """Internal. Stop sbd for good. Refused while the CIB fences by it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 sbd.disarm
+    """
+    if relied_on():
+        raise Refused(
+            "the CIB fences by SBD, and would take this node for reset when it is not",
+            f"take {sbd.KEY} out of the pillar, then `salt-run hadb.deploy`",
+        )
+    if _unit(_UNIT)["ActiveState"] == "active":
+        # What the unit's ExecStop does; `systemctl stop` would take Corosync with it.
+        _signal("TERM")
+        deadline = time.monotonic() + _STOP
+        while _unit(_UNIT)["ActiveState"] not in ("inactive", "failed"):
+            if time.monotonic() > deadline:
+                raise NotProven(
+                    "sbd was told to end", f"it runs after {_STOP} s", "`journalctl -u sbd` there"
+                )
+            time.sleep(0.2)
+        _run("systemctl", "reset-failed", _UNIT)
+    files.replace(sbd.CONFIG, sbd.SWITCHED_OFF)
+
+
+def ping(node: str) -> int:
+    """Internal. Prove that the other node's sbd reads its mailbox, and return ``msgwait`` in seconds.
+
+    node
+        The other node.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 sbd.ping db2
+    """
+    wanted = _wanted(__salt__["hadb.document"]())
+    _run("sbd", "-d", wanted.device, "ping", node, timeout=wanted.longest_msgwait + 30)
+    header = (_lun(wanted.wwid) or {}).get("header")
+    return int(header["msgwait"]) if header else wanted.msgwait
+
+
+def stall(confirm: str = "") -> None:
+    """Internal. Suspend sbd, so that the watchdog **resets this node**; for ``hadb.drill``.
+
+    confirm
+        This node's name.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db2 sbd.stall confirm=db2
+    """
+    if confirm != (name := socket.gethostname()):
+        raise Refused(f"this would reset {name}", f"add confirm={name}")
+    _signal("STOP")
+
+
+def _wanted(document: dict[str, Any]) -> sbd.Wanted:
+    if wanted := sbd.wanted(document):
+        return wanted
+    raise Refused(f"the pillar has no {sbd.KEY}", "docs/howto/sbd.md")
+
+
+def _mapped(wanted: sbd.Wanted) -> str:
+    """Return the LUN's device file. Raises Refused where it has no multipath map."""
+    _run("udevadm", "settle")
+    if not Path(wanted.device).exists():
+        raise Refused(
+            f"LUN {wanted.wwid} has no multipath map", "`multipath -ll`; allow it in /etc/multipath.conf"
+        )
+    return wanted.device
+
+
+def _lun(wwid: str) -> dict[str, Any] | None:
+    """Return SBD's header on a LUN and what else is on it; None where the LUN is not seen."""
+    # This also drops what the kernel has cached of the LUN.
+    for found in __salt__["halvm.luns"]([wwid]):
+        try:
+            with Path(found["device"]).open("rb") as stream:
+                header = sbd.header(stream.read(sbd.METADATA_BYTES))
+        except OSError as error:
+            raise Unreadable(found["device"], error.strerror or str(error)) from error
+        kinds = {one["type"] for one in found["signatures"]} - ({block_lun.DATA} if header else set())
+        return {"header": header, "content": [*sorted(kinds), *found["holders"], *found["mounts"]]}
+    return None
+
+
+def _holds_pacemaker(daemon: dict[str, str]) -> bool:
+    """Return whether the running Pacemaker has shaken hands with sbd, as it does with Debian's own settings."""
+    pacemaker, since = _unit("pacemaker.service"), "ActiveEnterTimestampMonotonic"
+    if pacemaker["ActiveState"] != "active" or int(pacemaker[since]) < int(daemon[since]):
+        return False
+    environment = files.read(f"/proc/{pacemaker['MainPID']}/environ") or ""
+    return "SBD_SYNC_RESOURCE_STARTUP=no" not in environment.split("\0")
+
+
+def _last_error() -> str:
+    said = _run("journalctl", "--boot", "--identifier=sbd", "--priority=err", "--lines=1", "--output=cat").out
+    return " ".join(said.split()) or "it logs no error"
+
+
+def _unit(name: str) -> dict[str, str]:
+    asked = "--property=ActiveState,UnitFileState,MainPID,ActiveEnterTimestampMonotonic"
+    return dict(line.split("=", 1) for line in _run("systemctl", "show", asked, name).out.splitlines())
+
+
+def _signal(name: str) -> None:
+    _run("systemctl", "kill", "--kill-who=main", f"--signal={name}", _UNIT)
+
+
+def _run(*argv: str, timeout: float = 120) -> Result:
+    return run(__salt__["cmd.run_all"], argv, timeout=timeout)

@@ -1,0 +1,86 @@
+"""Ensure that SBD is as the pillar says. No state here stops or restarts Corosync, Pacemaker or the database."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from hadb_core.errors import HadbError
+from hadb_core.orch import remote
+from hadb_core.outcome import converge
+from hadb_core.plan import Plan
+from hadb_core.storage import sbd, sbd_plan
+
+__virtualname__ = "sbd"
+
+
+def __virtual__() -> str:
+    return __virtualname__
+
+
+def watching(name: str) -> dict[str, Any]:
+    """Ensure that sbd runs on this node, where the CIB fences by it. Bringing SBD in is left to :func:`agreed`.
+
+    name
+        A sentence for the operator.
+
+    .. code-block:: yaml
+
+        hadb sbd watches this node:
+          sbd.watching: []
+    """
+
+    def plan() -> Plan:
+        document = __salt__["hadb.document"]()
+        wanted = sbd.wanted(document)
+        if wanted is None or not __salt__["sbd.relied_on"]():
+            return Plan(remarks=("The CIB does not fence by SBD",))
+        return sbd_plan.of_node(wanted, __salt__["sbd.status"](document))
+
+    return converge(
+        name,
+        plan=plan,
+        apply=lambda _: __salt__["sbd.arm"](__salt__["hadb.document"]()),
+        test=__opts__["test"],
+        done="sbd is as the cluster needs it",
+    )
+
+
+def agreed(name: str, nodes: dict[str, str]) -> dict[str, Any]:
+    """Ensure that both nodes run sbd, or neither where the pillar has none. Runs **on the master**.
+
+    name
+        A sentence for the operator.
+    nodes
+        Node -> minion id.
+
+    The nodes change one after the other, the active one last. A blank LUN gets its header first. The CIB may name
+    SBD only while both nodes run it, so this comes before the CIB when SBD is added, and after it when it goes.
+
+    .. code-block:: yaml
+
+        hadb SBD is on both nodes:
+          sbd.agreed:
+            - nodes: {db1: db1, db2: db2}
+    """
+
+    def plan() -> Plan:
+        document = __salt__["hadb.document"]()
+        return sbd_plan.of_pair(sbd.wanted(document), _ask(nodes, "sbd.status", document))
+
+    def apply(steps: Plan) -> None:
+        for step in steps.steps:
+            node = {step.args["node"]: nodes[step.args["node"]]}
+            if step.do == "disarm":
+                _ask(node, "sbd.disarm")
+                _ask(node, "state.sls", "hadb.storage.multipath", queue=True, **__salt__["hadb.this_run"]())
+            else:
+                _ask(node, f"sbd.{step.do}", __salt__["hadb.document"]())
+
+    return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="SBD is as the pillar says")
+
+
+def _ask(nodes: dict[str, str], function: str, *arguments: Any, **named: Any) -> dict[str, Any]:
+    answered = __salt__["hadb_master.ask"](function, arguments, named or None, nodes=nodes)
+    if answered["failed"]:
+        raise HadbError(f"{function} failed on {remote.told(answered['failed'])}")
+    return dict(answered["found"])

@@ -1,0 +1,138 @@
+"""SBD as the pillar wants it: its device, its timeouts, its configuration file, and the header of its LUN. Pure."""
+
+from __future__ import annotations
+
+import re
+import struct
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+KEY = "hadb:fencing:sbd"
+AGENTS = ("fence_sbd", "external/sbd")
+CONFIG = "/etc/default/sbd"
+SOFTDOG = "softdog"
+# hadb's udev rule makes this link: softdog's own number depends on which other drivers load first.
+_SOFTDOG_DEVICE = "/dev/watchdog-softdog"
+_MAPS = "/dev/disk/by-id/dm-uuid-mpath-"
+_MANAGED = "# Managed by Salt (hadb); changes by hand are overwritten.\n"
+SWITCHED_OFF = f"{_MANAGED}# Without a device, sbd.service does not start.\n"
+_DEVICE_LINE = re.compile(r"""^SBD_DEVICE=["']?([^"'\n]*)""", re.MULTILINE)
+_SHORTEST_TIMEOUT = 10  # s
+
+# struct sector_header_s: magic, version, slots, sector size, and the timeouts watchdog, allocate, loop and msgwait.
+_HEADER = struct.Struct(">8sBBxxIIIII")
+_MAGIC = b"SBD_SBD_"
+METADATA_BYTES = 2 * 2**20
+"""Enough for the header and 255 slots with their mailboxes, in sectors of 4 KiB."""
+
+
+@dataclass(frozen=True)
+class Wanted:
+    """What follows from ``hadb:fencing:sbd``.
+
+    watchdog
+        The watchdog's device file.
+    timeout
+        Seconds after which the watchdog resets a node.
+    allows_software
+        The site has named softdog, or reservations keep a node that wakes from writing.
+    """
+
+    wwid: str
+    watchdog: str
+    timeout: int
+    allows_software: bool
+    nodes: tuple[str, ...]
+
+    @property
+    def device(self) -> str:
+        """The LUN's multipath map, whatever the site calls its maps."""
+        return _MAPS + self.wwid
+
+    @property
+    def msgwait(self) -> int:
+        """Seconds from a poison pill until its node counts as fenced; twice the timeout, as sbd(8) has it."""
+        return 2 * self.timeout
+
+    @property
+    def longest_msgwait(self) -> int:
+        """The longest ``msgwait`` of an existing header that Pacemaker's time limit leaves room for."""
+        return 2 * self.msgwait + 30
+
+    @property
+    def loads_softdog(self) -> bool:
+        """Whether the watchdog is the kernel's own."""
+        return self.watchdog == _SOFTDOG_DEVICE
+
+
+def wanted(document: Mapping[str, Any]) -> Wanted | None:
+    """Return what the merged pillar says of SBD, None where it has none."""
+    given = document["fencing"].get("sbd")
+    if not given:
+        return None
+    multipath = document["storage"]["multipath"]
+    # A node that is alone has to outlive the loss of one path.
+    path_failover = multipath["fast_io_fail_tmo"] + multipath["polling_interval"]
+    watchdog = given.get("watchdog", "/dev/watchdog")
+    return Wanted(
+        given["wwid"],
+        _SOFTDOG_DEVICE if watchdog == SOFTDOG else watchdog,
+        given.get("timeout", max(path_failover, _SHORTEST_TIMEOUT)),
+        watchdog == SOFTDOG or bool(document["fencing"].get("reservations")),
+        tuple(sorted(document["nodes"])),
+    )
+
+
+def config(sbd: Wanted) -> str:
+    """Return the text of :data:`CONFIG`."""
+    return f"""\
+{_MANAGED}SBD_DEVICE={sbd.device}
+SBD_WATCHDOG_DEV={sbd.watchdog}
+SBD_WATCHDOG_TIMEOUT={sbd.timeout}
+# A node that sees its peer outlives a pause of the array.
+SBD_PACEMAKER=yes
+SBD_STARTMODE=always
+# A node that boots quickly must not rejoin while its peer still waits for the fencing to end.
+SBD_DELAY_START=yes
+# A flush would hang with the LUNs.
+SBD_TIMEOUT_ACTION=noflush,reboot
+SBD_MOVE_TO_ROOT_CGROUP=auto
+# Only diskless SBD needs the handshake. Without it, sbd can start and stop beside a running Pacemaker.
+SBD_SYNC_RESOURCE_STARTUP=no
+# After a blackout the array may be slower than the servers: wait a day for the LUN.
+SBD_OPTS="-s 86400"
+"""
+
+
+def configured_device(text: str) -> str:
+    """Return ``SBD_DEVICE`` of a configuration file, ``""`` where it has none."""
+    return next(reversed(_DEVICE_LINE.findall(text)), "")
+
+
+def configured_wwid(text: str) -> str:
+    """Return the LUN in a configuration file that hadb has written; ``""`` for a site's own, which is left alone."""
+    return configured_device(text).removeprefix(_MAPS) if text.startswith(_MANAGED) else ""
+
+
+def wwid_in(device: str) -> str:
+    """Return the WWID in the name of a whole LUN's device file, ``""`` where the name has none."""
+    found = re.fullmatch(
+        r"/dev/(?:mapper/|disk/by-id/(?:scsi-|dm-name-|dm-uuid-mpath-))(3[0-9a-f]{16,32})", device
+    )
+    return found[1] if found else ""
+
+
+def header(metadata: bytes) -> dict[str, Any] | None:
+    """Return ``{"timeout", "msgwait", "slots": [node, ...]}`` from the start of a LUN, None without an SBD header.
+
+    The preflight reads it on nodes that have no ``sbd`` yet.
+    """
+    if not metadata.startswith(_MAGIC) or len(metadata) < _HEADER.size:
+        return None
+    _, _, count, sector, timeout, _, _, msgwait = _HEADER.unpack_from(metadata)
+    # Each slot is a sector with a flag and the node's name, followed by the sector of its mailbox.
+    starts = range(sector, (1 + 2 * count) * sector, 2 * sector or 1)
+    slots = (metadata[start : start + 65] for start in starts)
+    names = [slot[1:].partition(b"\0")[0].decode(errors="replace") for slot in slots if slot[:1].strip(b"\0")]
+    return {"timeout": timeout, "msgwait": msgwait, "slots": names}

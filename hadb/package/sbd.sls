@@ -1,0 +1,25 @@
+# What has to be there before Debian's sbd, which makes Corosync require it whether it has a device or not. Scope: node.
+{% from "hadb/map.jinja" import hadb with context %}
+{% set softdog = hadb.fencing.get("sbd", {}).get("watchdog") == "softdog" %}
+
+hadb sbd starts only with a device:
+  file.managed:
+    - name: /etc/systemd/system/sbd.service.d/hadb.conf
+    - source: salt://hadb/files/sbd.service.conf
+    - template: jinja
+    - context: {{ {"softdog": softdog} | json }}
+    - user: root
+    - group: root
+    - mode: '0644'
+    - makedirs: True
+    - dir_mode: '0755'
+{% if softdog %}
+
+hadb softdog has a name of its own:
+  file.managed:
+    - name: /etc/udev/rules.d/90-hadb-softdog.rules
+    - source: salt://hadb/files/softdog.rules
+    - user: root
+    - group: root
+    - mode: '0644'
+{% endif %}
