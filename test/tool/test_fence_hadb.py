@@ -180,7 +180,7 @@ def test_a_bmc_that_answers_a_login_late_fences_all_the_same(agent: Agent, front
     slow.late = late
     slow.start()
     (agent.home / "passwords" / front).write_text(f"{PASSWORD}\n")
-    assert (result(agent.run("off", ip=front)), agent.bmc.power) == ((0, ""), "off")
+    assert (result(agent.run("off", ip=front, fail_fast="1")), agent.bmc.power) == ((0, ""), "off")
 
 
 def test_a_node_that_dies_in_a_reboot_of_its_peer_knows_after_its_boot_how_to_switch_that_on(agent: Agent) -> None:

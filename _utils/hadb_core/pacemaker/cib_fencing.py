@@ -25,7 +25,7 @@ _COMMANDS = 60
 _PATIENCE = 60
 # Seconds by which one node's poison pill is later, so that two nodes that have lost each other do not reset each other.
 # sbd reads its mailbox every second.
-_PILL_DELAY = 4
+_PILL_DELAY = 3
 
 
 def properties(document: Mapping[str, Any]) -> dict[str, str]:
@@ -54,8 +54,15 @@ def _bmc(document: Mapping[str, Any], node: str) -> ET.Element:
         **(_redfish(bmc) if fencing["agent"] == "fence_redfish" else _ipmi(fencing)),
         **({"system": bmc["system"]} if _ours(fencing) and fencing.get("protocol") == "redfish" else {}),
         **(_head_start(document, node) if _ours(fencing) else {}),
+        **(_before_sbd(fencing) if fencing.get("sbd") else {}),
     }
     return _device(document, node, f"fence-{node}", fencing["agent"], params)
+
+
+def _before_sbd(fencing: Mapping[str, Any]) -> dict[str, str]:
+    """Return what keeps a BMC without power from holding up SBD: one try, also while its monitor waits for it."""
+    once = {"pcmk_reboot_retries": "1", "pcmk_off_retries": "1", "pcmk_action_limit": "2"}
+    return {**once, "fail_fast": "1"} if _ours(fencing) else once
 
 
 def _other(document: Mapping[str, Any], node: str, name: str) -> ET.Element:

@@ -142,7 +142,7 @@ def test_it_is_the_level_after_the_bmc_and_before_reservations():
     levels = [one.get("devices") for one in wanted.levels if one.get("target") == "db1"]
     assert levels == ["fence-db1", "fence-db1-sbd", "fence-reservations"]
     pills = [parameters(one) for one in wanted.resources if one.get("type") == "fence_sbd"]
-    assert [one.get("pcmk_delay_base") for one in pills] == ["db1:4s", None]
+    assert [one.get("pcmk_delay_base") for one in pills] == ["db1:3s", None]
     assert all(int(one["pcmk_off_timeout"].rstrip("s")) > WANTED.longest_msgwait for one in pills)
 
 
