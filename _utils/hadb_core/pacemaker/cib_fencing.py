@@ -85,17 +85,19 @@ def _sbd(document: Mapping[str, Any], node: str) -> list[ET.Element]:
     if wanted is None:
         return []
     limit = wanted.longest_msgwait + _PILL_DELAY + 10
-    params = {"devices": wanted.device, "power_timeout": text(limit)}
+    # The monitor hangs with an array that pauses. Pacemaker tries it again, where most of its time is left.
+    monitor = limit + 2 * document["storage"]["max_pause"]
+    limits = {"reboot": limit, "off": limit, "monitor": monitor}
+    params = {"devices": wanted.device, "power_timeout": text(monitor)}
     if gives_head_start(document) and node == min(document["nodes"]):
         params["pcmk_delay_base"] = f"{node}:{_PILL_DELAY}s"
-    return [_device(document, node, name, "fence_sbd", params, timeout=limit) for name in cib_devices.of_sbd(document, node)]
+    return [_device(document, node, name, "fence_sbd", params, limits) for name in cib_devices.of_sbd(document, node)]
 
 
 def _device(
-    document: Mapping[str, Any], node: str, name: str, agent: str, params: Mapping[str, str], **own: int
+    document: Mapping[str, Any], node: str, name: str, agent: str, params: Mapping[str, str], limits: Mapping[str, int] | None = None
 ) -> ET.Element:
-    """Return a device; ``own`` is what counts for it in place of ``hadb:fencing``."""
-    fencing, limits = document["fencing"], _limits({**document["fencing"], "agent": agent, **own})
+    fencing, limits = document["fencing"], limits or _limits({**document["fencing"], "agent": agent})
     every = {
         **params,
         "pcmk_host_list": node,
