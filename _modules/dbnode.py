@@ -21,6 +21,7 @@ from hadb_core.database import db_config, db_fitness, db_node
 from hadb_core.effects import db_client, places
 from hadb_core.errors import NotReady, Refused, Unreadable
 from hadb_core.findings import Finding, finding
+from hadb_core.port import instance
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, started_by
 
@@ -345,8 +346,8 @@ def _account(user: dict[str, Any]) -> Iterator[Finding]:
 
 
 def _port(database: dict[str, Any]) -> Iterator[Finding]:
-    # Where the instance is, its own server listens.
-    if places.has_instance(Path(database["datadir"])):
+    # Where the instance is, its own server listens; before that, the port is held for it.
+    if places.has_instance(Path(database["datadir"])) or instance.holder():
         return
     taken = list(db_fitness.taken(database["port"], [files.read(table) or "" for table in _SOCKETS]))
     if taken and __salt__["dbinstance.ping"](database["socket"]):

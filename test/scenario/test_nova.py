@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import subprocess
-import sys
 import time
 from pathlib import Path
 
@@ -12,6 +11,7 @@ import pytest
 from hadb_core import files
 from hadblab.run import run
 from scenario.client import client_log, conductor
+from scenario.client.api_users import NOVA
 from scenario.lab import Lab
 from scenario.session import Session
 from scenario.stage import wait_whole
@@ -20,8 +20,6 @@ from scenario.wait import until
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(90)]
 
-# The Makefile puts it beside the tests' own Python.
-_NOVA = Path(sys.prefix).with_name("venv-nova") / "bin"
 _SECONDS = 600
 _RECORD_CHANGED = 1020
 
@@ -37,7 +35,7 @@ def test_nova_loses_nothing_and_never_hangs(converged: Lab, session: Session, tm
         f"{queue}[api_database]\nconnection = {url}/nova_api\n[database]\nconnection = {url}/nova\n"
     )
     for words in ("api_db sync", "cell_v2 map_cell0", "db sync"):
-        run(lab.inside([f"{_NOVA}/nova-manage", f"--config-file={config}", *words.split()]), timeout=_SECONDS)
+        run(lab.inside([f"{NOVA}/nova-manage", f"--config-file={config}", *words.split()]), timeout=_SECONDS)
 
     def lines(key: str) -> list[dict]:
         every = client_log.records((files.read(log) or "").splitlines(keepends=True))
@@ -53,7 +51,7 @@ def test_nova_loses_nothing_and_never_hangs(converged: Lab, session: Session, tm
         until(lambda: not hanging(), 120, lambda: f"{hanging()}; {lines('worker')[-1:]}", 0.5)
 
     workers = subprocess.Popen(
-        lab.inside([f"{_NOVA}/python", "-P", conductor.__file__, str(config), str(log)])
+        lab.inside([f"{NOVA}/python", "-P", conductor.__file__, str(config), str(log)])
     )
     try:
         all_work(15)

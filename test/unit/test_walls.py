@@ -15,15 +15,16 @@ DOORS = {
     "corosync": set(),
     "fencing": set(),
     "pacemaker": {"storage"},
-    "status": {"pacemaker", "storage", "database", "effects"},
-    "monitor": {"pacemaker", "storage", "database", "corosync", "effects", "status"},
+    "status": {"pacemaker", "storage", "database", "effects", "port"},
+    "monitor": {"pacemaker", "storage", "database", "corosync", "effects", "status", "port"},
+    "port": {"effects"},
     "adoption": {"pacemaker", "database", "corosync"},
     "past": set(),
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage"},
 }
 
-ACTING = {"effects", "backup", "status", "monitor"}
+ACTING = {"effects", "backup", "status", "monitor", "port"}
 # What reaches the world: modules, and methods wherever they come from.
 WORLD = ("hadb_core.files", "hadb_core.untrusted", "hadb_core.process.run", "hadb_core.process.directly", "salt",
          "subprocess", "socket", "shutil", "fcntl", "urllib.request", "threading")

@@ -14,6 +14,8 @@ _CALM, _EAGER = 0.25, 0.05
 _HALF, _PATIENT = 50, 3.0
 # An address that nobody has does not refuse, it is silent.
 _PATIENCE = 1.0
+# A port that is held greets when its server is ready, and every connection that is given up waits there too.
+_GREETING = 5.0
 
 
 class Outage:
@@ -60,6 +62,7 @@ class Outage:
         # The server speaks first.
         try:
             with socket.create_connection(self._at, timeout=_PATIENCE) as client:
+                client.settimeout(_GREETING)
                 return bool(client.recv(1))
         except OSError:
             return False

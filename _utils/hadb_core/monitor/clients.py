@@ -24,6 +24,7 @@ from hadb_core.monitor import netlink, packets
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
 from hadb_core.notices import TOLD
+from hadb_core.port import instance
 from hadb_core.process import directly
 
 _NAME = "hadb-clients"
@@ -59,6 +60,8 @@ class Clients:
         while True:
             if server := self._node.server():
                 self._follow(server)
+            elif instance.holder():
+                self._hand_over_waiting()
             self._known = None
             time.sleep(_IDLE_INTERVAL)
 
@@ -100,6 +103,16 @@ class Clients:
                 handed = unsaved
             next_round = began + rounds[0] - time.monotonic() if rounds else _INTERVAL
             time.sleep(min(_INTERVAL, max(_IDLE_INTERVAL, next_round)))
+
+    def _hand_over_waiting(self) -> None:
+        """Tell the peer who waits here for a server: should this node be lost, they would wait for ever."""
+        handed: frozenset[Connection] = frozenset()
+        while instance.holder() and not self._node.server():
+            waiting = self._ours(netlink.connections(self._node.database["port"]))
+            if waiting - handed and attributes.publish(directly, _NAME, packed(waiting), self._node.other):
+                handed = waiting
+                time.sleep(_IDLE_INTERVAL)
+            time.sleep(_IDLE_INTERVAL)
 
     def _left_behind(self) -> frozenset[Connection]:
         """Return the connections of the server before, from the volume and from the peer's last hand-over."""

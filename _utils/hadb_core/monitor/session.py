@@ -1,18 +1,10 @@
-"""One lasting connection to the local server, held by its own client program."""
+"""What the monitor asks the server."""
 
 from __future__ import annotations
 
-import contextlib
-import os
-import subprocess
-
-from hadb_core.database import db_server
-from hadb_core.effects import db_client
-from hadb_core.errors import CommandFailed
+from hadb_core.effects.db_session import DbSession
 from hadb_core.monitor.commits import Process, Sample
-from hadb_core.process import LOCALE
 
-_END = "end of the answer"
 _CHANGES = ("Handler_write", "Handler_update", "Handler_delete")
 _COUNTERS = ("Innodb_os_log_written", "Threads_connected", "Threads_running", *_CHANGES)
 _SAMPLE = f"""SHOW GLOBAL STATUS WHERE Variable_name IN {_COUNTERS};
@@ -21,12 +13,8 @@ SELECT VERSION(), @@read_only, @@max_connections"""
 _STATE, _INFO = 6, 7
 
 
-class Session:
-    """Logs in at the first question, and again after :meth:`close`."""
-
-    def __init__(self, socket: str) -> None:
-        self._socket = socket
-        self._client: subprocess.Popen[bytes] | None = None
+class Session(DbSession):
+    """The monitor's lasting connection."""
 
     def sample(self) -> Sample:
         """Return the server's counters."""
@@ -45,38 +33,3 @@ class Session:
     def processes(self) -> list[Process]:
         """Return what the server's sessions do. Unlike information_schema, SHOW needs no temporary table on disk."""
         return [Process(row[_STATE], row[_INFO]) for row in self.rows("SHOW FULL PROCESSLIST")]
-
-    def rows(self, sql: str) -> list[list[str]]:
-        """Return the rows of statements. Hangs with a server that does; raises CommandFailed at any error."""
-        client = self._client = self._client or self._start()
-        assert client.stdin and client.stdout and client.stderr
-        with contextlib.suppress(BrokenPipeError):
-            os.write(client.stdin.fileno(), f"{sql};\nSELECT '{_END}';\n".encode())
-        found: list[list[str]] = []
-        for line in client.stdout:
-            row = line.decode(errors="replace").removesuffix("\n")
-            if row == _END:
-                return found
-            found.append(row.split("\t"))
-        # In batch mode the client exits at the first error.
-        code, said = client.wait(), client.stderr.read().decode(errors="replace")
-        self.close()
-        raise CommandFailed([db_client.program()], code, err=db_server.said(said))
-
-    def close(self) -> None:
-        """Log out."""
-        if self._client:
-            # At the end of its input the client says goodbye, so that the server logs no aborted connection.
-            self._client.communicate()
-            self._client = None
-
-    def _start(self) -> subprocess.Popen[bytes]:
-        # Not raw: a statement in the process list may have tabs and line breaks.
-        argv = [word for word in db_server.local_client(db_client.program(), self._socket) if word != "--raw"]
-        return subprocess.Popen(
-            [*argv, "--unbuffered", "--skip-reconnect"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            env={**os.environ, **LOCALE},
-        )

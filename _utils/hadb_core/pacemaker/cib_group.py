@@ -76,18 +76,23 @@ def address_constraints(document: Document) -> list[ET.Element]:
 
     The order is optional: it counts only where address and server start or stop together. A mandatory one would restart the server
     whenever an address is set again or comes new.
+
+    hadb's own addresses also stop first: they drain their sessions, and take clients on the other node while the server still stops.
     """
     found = []
     for name in (f"vip-{name}" for name in sorted(document["vips"])):
-        together, before = bindings(name)
+        together, before, leaves = bindings(name)
         found.append(ET.Element("rsc_colocation", {"id": together, "rsc": name, "with-rsc": GROUP, "score": "INFINITY"}))
-        found.append(ET.Element("rsc_order", {"id": before, "first": name, "then": SERVER, "kind": "Optional"}))
+        order = {"first": name, "then": SERVER, "kind": "Optional", **({} if _stock(document) else {"symmetrical": "false"})}
+        found.append(ET.Element("rsc_order", {"id": before, **order}))
+        if not _stock(document):
+            found.append(ET.Element("rsc_order", {"id": leaves, **order, "first-action": "stop", "then-action": "stop"}))
     return found
 
 
-def bindings(name: str) -> tuple[str, str]:
-    """Return the ids of the two constraints, colocation and order, of a resource that is bound to the group."""
-    return f"col-{name}", f"ord-{name}"
+def bindings(name: str) -> tuple[str, str, str]:
+    """Return the ids of the constraints of a resource that is bound to the group: colocation, order of starts, order of stops."""
+    return f"col-{name}", f"ord-{name}", f"ord-stop-{name}"
 
 
 def _resource(document: Document, name: str, kind: str, params: Mapping[str, str]) -> ET.Element:

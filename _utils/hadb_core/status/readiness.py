@@ -21,6 +21,7 @@ from hadb_core.database import db_fitness, db_memory, db_trial
 from hadb_core.effects import db_client, places
 from hadb_core.errors import HadbError
 from hadb_core.findings import WARNING, Finding, finding
+from hadb_core.port import instance
 from hadb_core.process import RunAll, run
 from hadb_core.storage import storage_ready
 
@@ -159,6 +160,9 @@ class Readiness:
         return ""
 
     def _port(self) -> Iterator[Finding]:
+        # The VIPs come before the volume, and the port is then held for the server.
+        if instance.holder():
+            return
         tables = [files.read(self._needs.root / "proc/net" / name) or "" for name in ("tcp", "tcp6")]
         yield from db_fitness.taken(self._needs.database["port"], tables)
 

@@ -86,6 +86,30 @@ gone() {
     ! lives "$1"
 }
 
+# The database's port, see hadb_core/port: it is held while no server runs, and drained before a planned stop.
+port_code=${HADB_CODE:-/usr/lib/hadb/${hadb_release-}}
+
+# port SECONDS VERB...: false where that has failed. No action fails with it: clients are then refused instead of waiting.
+port() {
+    [ -d "$port_code/hadb_core/port" ] || return 1
+    port_limit=$1
+    shift
+    port_said=$(cd "$port_code" && exec timeout --foreground -k 1 "$port_limit" python3 -ES -m hadb_core.port "$@" 2>&1 </dev/null) && return
+    log warning "port $1: ${port_said:-no end within $port_limit s}"
+    return 1
+}
+
+# Whether a process holds the port. Sets $port_holder, which is "none" where the server cannot take a held port.
+port_held() {
+    port_holder=
+    { read -r port_holder <"$state/port.holder" && read -r port_name <"/proc/$port_holder/comm"; } 2>/dev/null &&
+        [ "$port_name" = hadb-port ] && lives "$port_holder"
+}
+
+hold_port() {
+    port_held || { port 10 hold && port_held; }
+}
+
 # bounded SECONDS COMMAND...: 124 when the command did not end in time. timeout(1) waits for a command that it cannot
 # kill, such as one that writes to a dead disk; this does not. What the command says is in $state/$instance.said.
 bounded() {

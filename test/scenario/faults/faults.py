@@ -67,6 +67,13 @@ def switch_over(stage: Stage) -> None:
     stage.lab.ask(stage.active, f"crm node online {stage.active}")
 
 
+def switch_over_unrefused(stage: Stage) -> None:
+    """A planned switchover, in which no client is refused."""
+    switch_over(stage)
+    refused = stage.writer.log.read_text(encoding="utf-8").count("Connection refused")
+    assert not refused, f"{refused} connections were refused"
+
+
 def power_off_active(stage: Stage) -> None:
     """The active node's plug is pulled."""
     stage.lab.verb("power", stage.active, "off")
@@ -140,7 +147,7 @@ def salt_during_failover(stage: Stage) -> None:
 
 SCENARIOS = (
     Scenario("server killed", kill_server, budget=FAILOVER, explained=("db-server",), cases=("D1",), tier="nightly"),
-    Scenario("planned switchover", switch_over, budget=FAILOVER, tier="smoke"),
+    Scenario("planned switchover", switch_over_unrefused, budget=FAILOVER, tier="smoke"),
     Scenario("one heartbeat cable cut", cut_one_cable, cases=("N1",), tier="nightly"),
     Scenario("both heartbeat cables cut", cut_both_cables, fenced=("passive",), cases=("N2", "F5")),
     Scenario("active powered off", power_off_active, fenced=("active",), budget=FAILOVER, cases=("A1", "S12"), tier="smoke"),

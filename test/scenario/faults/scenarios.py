@@ -17,6 +17,7 @@ from scenario.faults import (
     faults_network,
     faults_node,
     faults_patience,
+    faults_port,
     faults_serving,
     faults_settings,
     faults_storage,
@@ -31,7 +32,7 @@ _OTHERS: tuple[Scenario, ...] = (
     *faults_network.SCENARIOS, *faults_takeover.SCENARIOS, *faults_fencing.SCENARIOS, *faults_forged.SCENARIOS,
     *faults_formula.SCENARIOS, *faults_settings.SCENARIOS,
     *faults_address.SCENARIOS, *faults_bmc.SCENARIOS, *faults_unfit.SCENARIOS, *faults_upgrade.SCENARIOS,
-    *faults_patience.SCENARIOS, *faults_serving.SCENARIOS, *faults_monitor.SCENARIOS,
+    *faults_patience.SCENARIOS, *faults_serving.SCENARIOS, *faults_monitor.SCENARIOS, *faults_port.SCENARIOS,
 )  # fmt: skip
 # The scenarios of `make test-all` come first.
 ALL: tuple[Scenario, ...] = tuple(sorted((*faults.SCENARIOS, *_OTHERS), key=lambda one: one.tier == "faults"))

@@ -1,0 +1,42 @@
+"""What the resource agents call: ``python3 -m hadb_core.port VERB``.
+
+hold
+    Keep the port open from now on.
+launch COMMAND...
+    Become the server, with the port that is held.
+leave VIP COMMAND...
+    Drain one VIP, and run the command that removes it.
+stop COMMAND...
+    Drain all VIPs, and run the command that stops the server.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+
+from hadb_core.port import holder
+from hadb_core.port.instance import Instance
+
+
+def main(verb: str, *words: str) -> int:
+    """Carry out one verb, and return the exit code."""
+    if verb == "launch":
+        holder.launch(list(words))
+    ours = Instance()
+    if verb == "hold":
+        holder.hold(ours)
+        return 0
+    # Only here, where clients are still served while it loads.
+    from hadb_core.port import drain  # noqa: PLC0415
+
+    vips, command = (words[:1], words[1:]) if verb == "leave" else (ours.vips, words)
+    with drain.drained(ours, vips, leaving=verb == "leave"):
+        return os.spawnvp(os.P_WAIT, command[0], list(command))
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(*sys.argv[1:]))
+    except OSError as error:
+        sys.exit(str(error))

@@ -1,0 +1,146 @@
+"""Keeping the port open while no server runs. The kernel completes the handshakes, and the next server greets."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import fcntl
+import os
+import signal
+import socket
+import time
+from typing import NoReturn
+
+from hadb_core.port import instance, sockets
+from hadb_core.port.instance import Instance
+
+LONGEST_WAIT = int(os.environ.get("HADB_LONGEST_WAIT", "45"))
+"""Seconds without a server after which clients are refused. After 60, Nova would list its servers without that cell's."""
+STARTING = ".new"
+"""What the name of the Unix socket ends with until the server answers."""
+_FIRST_USE = 10  # s in which the VIP or the server follows that the port was opened for
+_FIRST_PASSED = 3  # sd_listen_fds(3)
+
+
+def hold(ours: Instance) -> None:
+    """Have a process in the background hold the port: the running server's listeners, or new ones."""
+    turn = os.open(instance.STATE, os.O_RDONLY)
+    # The agents of all VIPs come here at once.
+    fcntl.flock(turn, fcntl.LOCK_EX)
+    if instance.holder():
+        return
+    listeners = _listeners(ours) if ours.takes_sockets() else []
+    if not listeners:
+        _note("none")
+        return
+    with open("/proc/self/comm", "w", encoding="ascii") as name:
+        name.write(instance.HOLDER_NAME)
+    if pid := os.fork():
+        _note(str(pid))
+        return
+    os.close(turn)
+    os.setsid()
+    os.chdir("/")
+    # Pacemaker waits for whoever has an agent's pipes.
+    nothing = os.open(os.devnull, os.O_RDWR)
+    for number in (0, 1, 2):
+        os.dup2(nothing, number)
+    _watch(ours, listeners)
+
+
+def _note(content: str) -> None:
+    with open(instance.HOLDER_FILE, "w", encoding="ascii") as file:
+        file.write(f"{content}\n")
+
+
+def _listeners(ours: Instance) -> list[socket.socket]:
+    if server := instance.server():
+        return sockets.shared(server, (ours.port, ours.extra_port), listening=True)
+    opened = []
+    for address, port in ours.endpoints():
+        try:
+            listener = sockets.tcp(address)
+        except OSError as error:
+            # Like the server, do without IPv6 where the kernel has none.
+            if error.errno != errno.EAFNOSUPPORT:
+                raise
+            continue
+        listener.bind((address, port))
+        listener.listen(sockets.BACKLOG)
+        listener.setblocking(False)
+        opened.append(listener)
+    return opened
+
+
+def _watch(ours: Instance, listeners: list[socket.socket]) -> None:
+    """Return when the node has neither VIP nor server, or clients have waited for too long."""
+    served_at = time.monotonic()
+    needed_until = served_at + _FIRST_USE
+    while True:
+        now, has_server = time.monotonic(), instance.server()
+        if has_server or any(map(sockets.is_local, ours.vips)):
+            needed_until = now
+        if ours.is_served():
+            served_at = now
+        is_overdue = now - served_at > LONGEST_WAIT
+        if now > needed_until or (is_overdue and not has_server):
+            return
+        # A server in a long recovery has the listeners too, so closing them here would refuse nobody.
+        if is_overdue:
+            sockets.reset_waiting(listeners)
+        time.sleep(1 if served_at == now else 0.25)
+
+
+def launch(argv: list[str]) -> NoReturn:
+    """Become the server, with the held sockets. Where that cannot be, the port is freed and the server opens it."""
+    environment = dict(os.environ)
+    try:
+        environment |= _passed(Instance())
+    except (OSError, ValueError, LookupError) as error:
+        print(f"hadb: clients are refused during this start: {error}", flush=True)
+        _release()
+    # Python ignores these, and the server would inherit that.
+    for number in (signal.SIGPIPE, signal.SIGXFSZ):
+        signal.signal(number, signal.SIG_DFL)
+    os.execvpe(argv[0], argv, environment)
+
+
+def _passed(ours: Instance) -> dict[str, str]:
+    """Put the sockets where sd_listen_fds(3) has them, and return what tells the server so."""
+    held = sockets.shared(instance.holder(), (ours.port, ours.extra_port), listening=True)
+    wanted = {(sockets.canonical(address), port) for address, port in ours.endpoints()}
+    found = set(map(sockets.endpoint, held))
+    optional = {one for one in wanted if one[0] == "::" and ("0.0.0.0", one[1]) in wanted}
+    if not wanted - optional <= found <= wanted:
+        raise ValueError(f"the port is held at {sorted(found)}, and the option file has {sorted(wanted)}")
+    names = ["extra" if sockets.endpoint(one)[1] == ours.extra_port else "tcp" for one in held]
+    # A server that is given sockets opens none itself.
+    passed = [*held, _unix_listener(ours.socket + STARTING)]
+    above = [fcntl.fcntl(one, fcntl.F_DUPFD_CLOEXEC, _FIRST_PASSED + len(passed)) for one in passed]
+    for one in passed:
+        one.close()
+    for number, copy in enumerate(above, _FIRST_PASSED):
+        os.dup2(copy, number)
+    return {"LISTEN_PID": str(os.getpid()), "LISTEN_FDS": str(len(above)), "LISTEN_FDNAMES": ":".join([*names, "unix"])}
+
+
+def _unix_listener(path: str) -> socket.socket:
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+    listener = socket.socket(socket.AF_UNIX)
+    # Not chmod, which follows a link that the server's account may put there.
+    mask = os.umask(0)
+    try:
+        listener.bind(path)
+    finally:
+        os.umask(mask)
+    listener.listen(sockets.BACKLOG)
+    return listener
+
+
+def _release() -> None:
+    if pid := instance.holder():
+        os.kill(pid, signal.SIGKILL)
+        deadline = time.monotonic() + 5
+        while instance.holder() and time.monotonic() < deadline:
+            time.sleep(0.02)

@@ -1,0 +1,72 @@
+"""Where the server of this node listens, and which processes have its port."""
+
+from __future__ import annotations
+
+import json
+import mmap
+import os
+
+STATE = os.environ.get("HADB_AGENT_STATE", "/run/hadb/agents")
+HOLDER_FILE = f"{STATE}/port.holder"
+HOLDER_NAME = "hadb-port"
+_SERVER_FILE = f"{STATE}/db-server.pid"
+_SETTINGS = os.environ.get("HADB_SETTINGS", "/etc/hadb/monitor.json")
+
+
+class Instance:
+    """What the monitor's settings and the server's option file say."""
+
+    def __init__(self) -> None:
+        settings = json.loads(_text(_SETTINGS))
+        self._database = settings["database"]
+        self.vips: list[str] = [address for address, _ in settings["vips"].values()]
+        self.socket: str = self._database["socket"]
+        # hadb writes the option file, so each line is `name = value` in one spelling.
+        lines = (line.partition("=") for line in _text(self._database["config_file"]).splitlines())
+        options = {name.strip().removeprefix("loose_"): value.partition("#")[0].strip() for name, _, value in lines}
+        self.port = int(options["port"])
+        self.extra_port = int(options.get("extra_port", 0))
+        self._bind_address = options["bind_address"]
+
+    def endpoints(self) -> list[tuple[str, int]]:
+        """Return the addresses and ports that the server would listen on."""
+        addresses = ("0.0.0.0", "::") if self._bind_address == "*" else (self._bind_address,)
+        return [(address, port) for port in (self.port, self.extra_port) if port for address in addresses]
+
+    def takes_sockets(self) -> bool:
+        """Return whether the server knows socket activation: MariaDB since 10.6, where it is built with systemd."""
+        if self._database["flavour"] != "mariadb":
+            return False
+        binary = self._database["binary"]
+        program = binary if os.path.exists(binary) else f"{binary.removesuffix('mysqld')}mariadbd"
+        with open(program, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:
+            return content.find(b"sd_listen_fds") >= 0
+
+    def is_served(self) -> bool:
+        """Return whether a server answers. Its Unix socket has its name only for that time."""
+        return bool(server()) and os.path.exists(self.socket)
+
+
+def server() -> int:
+    """Return the process that ocf:hadb:server has started, 0 where it has ended."""
+    return _process(_SERVER_FILE)[0]
+
+
+def holder() -> int:
+    """Return the process that holds the port, 0 where there is none."""
+    pid, name = _process(HOLDER_FILE)
+    return pid if name == HOLDER_NAME else 0
+
+
+def _process(file: str) -> tuple[int, str]:
+    try:
+        pid = int(_text(file))
+        name, _, rest = _text(f"/proc/{pid}/stat").partition("(")[2].rpartition(") ")
+    except (OSError, ValueError):
+        return 0, ""
+    return (0, "") if rest.startswith("Z") else (pid, name)
+
+
+def _text(path: str) -> str:
+    with open(path, encoding="utf-8", errors="replace") as file:
+        return file.read()

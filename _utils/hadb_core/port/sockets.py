@@ -1,0 +1,112 @@
+"""TCP sockets: opening listeners, sharing another process's, and having the kernel drop chosen packets."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+import select
+import socket
+import struct
+from collections.abc import Collection, Iterable, Iterator, Sequence
+
+_PIDFD_GETFD = 438  # the same on every architecture
+FILTER, CHOICE = 26, 51  # SO_ATTACH_FILTER, SO_ATTACH_REUSEPORT_CBPF
+_IP_FREEBIND = 15
+# The kernel cuts it down to net.core.somaxconn.
+BACKLOG = 65535
+_RESET_AT_CLOSE = struct.pack("ii", 1, 0)
+
+Instruction = tuple[int, int, int, int]
+"""Of classic BPF: code, how many to skip where true, how many where false, and a constant."""
+
+
+def tcp(address: str) -> socket.socket:
+    """Return an unbound socket for an address, which this node need not have yet."""
+    made = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
+    made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    made.setsockopt(socket.IPPROTO_IP, _IP_FREEBIND, 1)
+    if ":" in address:
+        made.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+    return made
+
+
+def is_local(address: str) -> bool:
+    """Return whether this node has an address."""
+    # Not by bind: net.ipv4.ip_nonlocal_bind lets that succeed anywhere. A local address is its own source.
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        try:
+            probe.connect((address, 9))
+        except OSError:
+            return False
+        return endpoint(probe)[0] == canonical(address)
+
+
+def canonical(address: str) -> str:
+    """Return an address as the kernel spells it; an IPv4 client of an IPv6 socket is one of IPv4."""
+    if ":" not in address:
+        return address
+    text = socket.inet_ntop(socket.AF_INET6, socket.inet_pton(socket.AF_INET6, address.partition("%")[0]))
+    return text.removeprefix("::ffff:") if "." in text else text
+
+
+def endpoint(one: socket.socket) -> tuple[str, int]:
+    """Return a socket's own address and port."""
+    address, port = one.getsockname()[:2]
+    return canonical(address), port
+
+
+def shared(pid: int, ports: Collection[int], *, listening: bool) -> list[socket.socket]:
+    """Return copies of a process's listeners on some ports, or of its connections there; see pidfd_getfd(2)."""
+    found = []
+    for one in _all_of(pid):
+        is_tcp = one.family in (socket.AF_INET, socket.AF_INET6) and one.type == socket.SOCK_STREAM
+        if is_tcp and endpoint(one)[1] in ports and listens(one) == listening:
+            found.append(one)
+        else:
+            one.close()
+    return found
+
+
+def _all_of(pid: int) -> Iterator[socket.socket]:
+    libc = ctypes.CDLL(None)
+    # A process may end, and close its files, at any moment.
+    with contextlib.suppress(OSError), open(os.pidfd_open(pid), "rb", buffering=0) as process:
+        for number in os.listdir(f"/proc/{pid}/fd"):
+            with contextlib.suppress(OSError):
+                is_socket = os.readlink(f"/proc/{pid}/fd/{number}").startswith("socket:")
+                if is_socket and (copy := libc.syscall(_PIDFD_GETFD, process.fileno(), int(number), 0)) >= 0:
+                    yield socket.socket(fileno=copy)
+
+
+def listens(one: socket.socket) -> bool:
+    """Return whether a socket is a listener."""
+    return bool(one.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN))
+
+
+def attach(one: socket.socket, program: Sequence[Instruction], kind: int = FILTER) -> None:
+    """Give a socket a program for each packet.
+
+    kind
+        A :data:`FILTER` sees the packet from the TCP header on, and drops it by returning 0. A :data:`CHOICE` returns
+        which of the listeners on one address gets it.
+    """
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *line) for line in program))
+    one.setsockopt(socket.SOL_SOCKET, kind, struct.pack("HP", len(program), ctypes.addressof(code)))
+
+
+def with_waiting(listeners: Iterable[socket.socket]) -> list[socket.socket]:
+    """Return the listeners at which a connection waits."""
+    ready, by_number = select.poll(), {one.fileno(): one for one in listeners}
+    for number in by_number:
+        ready.register(number, select.POLLIN)
+    return [by_number[number] for number, events in ready.poll(0) if events & select.POLLIN]
+
+
+def reset_waiting(listeners: Sequence[socket.socket]) -> None:
+    """Reset the connections that no server has accepted. Their clients send nothing, and would never find out."""
+    while pending := with_waiting(listeners):
+        for listener in pending:
+            # The server may be quicker.
+            with contextlib.suppress(BlockingIOError, ConnectionError), listener.accept()[0] as connection:
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)

@@ -1,0 +1,277 @@
+"""The port through stops and starts: the agents for server and address, real servers, and a network of the test's own."""
+
+from __future__ import annotations
+
+import ctypes
+import json
+import os
+import signal
+import socket
+import subprocess
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+
+import pymysql
+import pytest
+from agent_chroot import SUCCESS, alive, environment, kill, wait_until
+from database_agent import INSTANCE, Database
+
+from hadb_core.database import db_config
+
+pytestmark = pytest.mark.timed
+
+VIP, OTHER_VIP, VIP6 = "10.9.0.50", "10.9.0.51", "fd09::50"
+_CLONE_NEWNET = 0x40000000
+MARIADB = pytest.mark.parametrize("db", ["bookworm", "trixie"], indirect=True)
+
+
+class Site:
+    """A node with VIPs, and its clients."""
+
+    def __init__(self, db: Database) -> None:
+        self.db, self._config = db, db.node.work / "etc/my.cnf"
+        self.port = int(db_config.of_server(self._config.read_text())["port"])
+        database = {"flavour": db.node.flavour, "binary": INSTANCE["binary"], "socket": INSTANCE["socket"]}
+        vips = {vip: [vip, "lo"] for vip in (VIP, OTHER_VIP, VIP6)}
+        settings = {"database": {**database, "config_file": INSTANCE["config"]}, "vips": vips}
+        (db.node.work / "etc/monitor.json").write_text(json.dumps(settings))
+        for announcer in ("send_arp", "send_ua"):
+            (db.run / "bin" / announcer).write_text("#!/bin/sh\n")
+            (db.run / "bin" / announcer).chmod(0o755)
+        db.environment = {"HADB_CODE": "/mnt/_utils", "HADB_AGENT_HELPERS": "/run/bin"}
+        self.configure(bind_address="*", max_connections=100)
+
+    def configure(self, **settings: object) -> None:
+        with self._config.open("a") as config:
+            config.writelines(f"{name} = {value}\n" for name, value in settings.items())
+
+    def address(self, action: str, vip: str = VIP) -> None:
+        parameters = {"ip": vip, "cidr_netmask": "128" if ":" in vip else "32", "nic": "lo"}
+        given = environment("address", parameters) | {"OCF_RESOURCE_INSTANCE": f"vip-{vip}"}
+        script = f"mount -t sysfs sysfs /sys && exec /mnt/hadb/files/agents/address {action}"
+        done = self.db.inside(["sh", "-c", script], given)
+        assert done.returncode == SUCCESS, done.stderr
+
+    def serve(self) -> int:
+        self.address("start")
+        server = self.db.started()
+        self.db.node.sql(
+            "CREATE DATABASE IF NOT EXISTS d; CREATE TABLE IF NOT EXISTS d.t (n INT);"
+            "CREATE USER IF NOT EXISTS u; GRANT ALL ON d.* TO u"
+        )
+        return server
+
+    def connect(self, vip: str = VIP, port: int = 0) -> socket.socket:
+        source = ("::1" if ":" in vip else "127.0.0.1", 0)
+        return socket.create_connection((vip, port or self.port), timeout=60, source_address=source)
+
+    def login(self, vip: str = VIP, **how: object) -> pymysql.Connection:
+        return pymysql.connect(
+            host=vip, port=self.port, user="u", database="d", bind_address="127.0.0.1", read_timeout=60,
+            **(how or {"ssl_disabled": True}),
+        )  # fmt: skip
+
+    @property
+    def holder(self) -> int:
+        file = self.db.run / "hadb/agents/port.holder"
+        return int(text) if file.exists() and (text := file.read_text().strip()).isdecimal() else 0
+
+    def warnings(self) -> str:
+        log = self.db.run / "logger"
+        return log.read_text() if log.exists() else ""
+
+
+@contextmanager
+def _own_network() -> Iterator[None]:
+    libc = ctypes.CDLL(None)
+    with open("/proc/thread-self/ns/net", "rb") as before:  # noqa: PTH123 - a namespace
+        assert libc.unshare(_CLONE_NEWNET) == 0
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            assert libc.setns(before.fileno(), _CLONE_NEWNET) == 0
+
+
+@pytest.fixture
+def site(db: Database) -> Iterator[Site]:
+    with _own_network():
+        made = Site(db)
+        yield made
+        if made.holder:
+            kill(made.holder, signal.SIGKILL)
+
+
+def is_greeted(client: socket.socket) -> bool:
+    with client, suppress(ConnectionResetError):
+        return bool(client.recv(1))
+    return False
+
+
+@MARIADB
+def test_clients_of_every_vip_wait_for_the_server(site: Site) -> None:
+    site.configure(extra_port=site.port + 1)
+    for vip in (VIP, VIP6):
+        site.address("start", vip)
+    waiting = [site.connect(), site.connect(VIP6), site.connect(port=site.port + 1)]
+    assert not (site.db.run / "mysqld/mysqld.sock").exists()
+    site.db.started()
+    assert [is_greeted(client) for client in waiting] == [True] * 3
+    assert site.db.node.sql("SELECT @@socket") == INSTANCE["socket"]
+    assert site.warnings() == ""
+
+
+def test_without_hadbs_code_clients_are_refused_and_the_server_starts(site: Site) -> None:
+    site.db.environment["HADB_CODE"] = "/nowhere"
+    site.address("start")
+    with pytest.raises(ConnectionRefusedError):
+        site.connect()
+    site.db.started()
+    assert is_greeted(site.connect())
+
+
+@MARIADB
+@pytest.mark.parametrize("is_killed", [True, False])
+def test_they_wait_through_a_restart(site: Site, is_killed: bool) -> None:
+    server = site.serve()
+    if is_killed:
+        kill(server, signal.SIGKILL)
+        wait_until(site.db.reported)
+    assert site.db.does("stop") == SUCCESS
+    waiting = site.connect()
+    assert site.db.started() != server
+    assert is_greeted(waiting)
+    assert site.warnings().count("port") == 0
+
+
+def test_a_running_server_gets_a_holder_and_a_killed_holder_is_replaced(site: Site) -> None:
+    site.db.environment["HADB_CODE"] = "/nowhere"
+    server = site.serve()
+    site.db.environment["HADB_CODE"] = "/mnt/_utils"
+    for _ in range(2):
+        assert site.db.does("monitor", depth=10) == SUCCESS
+        assert alive(first := site.holder)
+        kill(first, signal.SIGKILL)
+        wait_until(lambda: not alive(site.holder))
+        assert is_greeted(site.connect())
+    assert site.db.does("monitor", depth=10) == SUCCESS
+    kill(server, signal.SIGKILL)
+    assert site.db.does("stop") == SUCCESS
+    waiting = site.connect()
+    site.db.started()
+    assert is_greeted(waiting)
+
+
+def test_a_server_with_another_port_does_not_get_the_old_one(site: Site) -> None:
+    site.address("start")
+    waiting = site.connect()
+    site.configure(port=site.port + 1)
+    site.db.started()
+    assert not is_greeted(waiting) and is_greeted(site.connect(port=site.port + 1))
+
+
+def test_waiting_ends_where_no_server_comes(site: Site) -> None:
+    site.db.environment["HADB_LONGEST_WAIT"] = "5"
+    site.address("start")
+    assert not is_greeted(site.connect())
+    with pytest.raises(ConnectionRefusedError):
+        site.connect()
+
+
+def test_waiting_ends_while_a_server_takes_too_long(site: Site) -> None:
+    site.db.environment["HADB_LONGEST_WAIT"] = "5"
+    slow = site.db.run / "bin/slow"
+    slow.write_text('#!/bin/sh\nuntil [ -e /run/go ]; do sleep 0.1; done\nexec /usr/sbin/mysqld "$@"\n')
+    slow.chmod(0o755)
+    site.db.parameters["binary"] = "/run/bin/slow"
+    site.address("start")
+    with ThreadPoolExecutor() as pool:
+        start = pool.submit(site.db.started)
+        try:
+            assert not is_greeted(site.connect())
+            assert not (site.db.run / "mysqld/mysqld.sock").exists()
+        finally:
+            (site.db.run / "go").touch()
+        start.result()
+    assert site.db.does("monitor", depth=10) == SUCCESS
+    assert is_greeted(site.connect())
+
+
+def test_nobody_is_left_waiting_where_the_vip_leaves(site: Site) -> None:
+    site.address("start")
+    waiting = site.connect()
+    site.address("stop")
+    assert not is_greeted(waiting)
+    wait_until(lambda: not alive(site.holder))
+
+
+@pytest.mark.parametrize("db", ["bookworm", "trixie", "sid"], indirect=True)
+def test_a_vip_that_leaves_lets_a_transaction_end_and_spares_the_other_vip(site: Site) -> None:
+    site.serve()
+    site.address("start", OTHER_VIP)
+    idle, busy, other = site.login(), site.login(), site.login(OTHER_VIP)
+    busy.query("INSERT INTO t VALUES (1)")
+    with ThreadPoolExecutor() as pool:
+        stop = pool.submit(site.address, "stop")
+        assert idle._sock.recv(1) == b""
+        with pytest.raises(TimeoutError):
+            socket.create_connection((VIP, site.port), timeout=0.1)
+        assert is_greeted(site.connect(OTHER_VIP))
+        busy.commit()
+        stop.result()
+    assert other.query("SELECT * FROM t") == 1
+    assert site.warnings() == ""
+
+
+def test_a_transaction_that_does_not_end_and_a_server_that_hangs_hold_up_no_stop(site: Site) -> None:
+    server = site.serve()
+    for hangs in (False, True):
+        site.address("start")
+        busy = site.login()
+        busy.query("INSERT INTO t VALUES (1)")
+        if hangs:
+            os.kill(server, signal.SIGSTOP)
+        site.address("stop")
+        assert busy._sock.recv(1) == b""
+    assert site.warnings() == ""
+
+
+@pytest.mark.parametrize("how", ["plain", "tls", "bound to the vip"])
+def test_busy_pools_lose_no_transaction_in_a_restart(site: Site, how: str) -> None:
+    """Each client does as SQLAlchemy's pool: a ping, one new connection where that fails, then a transaction."""
+    if how == "bound to the vip":
+        site.configure(bind_address=VIP)
+    site.serve()
+    settings = {"ssl": {"check_hostname": False}} if how == "tls" else {}
+    is_over, done = threading.Event(), [0] * 8
+
+    def work(number: int) -> None:
+        connection = site.login(**settings)
+        while not is_over.is_set():
+            try:
+                connection.ping(reconnect=False)
+            except pymysql.OperationalError:
+                connection = site.login(**settings)
+            connection.query("INSERT INTO t VALUES (1)")
+            connection.commit()
+            done[number] += 1
+
+    def all_go_on() -> None:
+        before = list(done)
+        wait_until(lambda: any(one.done() for one in workers) or all(map(int.__gt__, done, before)))
+
+    with ThreadPoolExecutor(len(done)) as pool:
+        workers = [pool.submit(work, number) for number in range(len(done))]
+        try:
+            for _ in range(2):
+                all_go_on()
+                assert site.db.does("stop") == SUCCESS
+                site.db.started()
+            all_go_on()
+        finally:
+            is_over.set()
+        for one in workers:
+            one.result()
+    assert site.db.node.sql("SELECT COUNT(*) FROM d.t") == str(sum(done))
