@@ -64,14 +64,18 @@ def _switch_over(lab: Lab) -> None:
 
 
 def test_switchovers_fail_no_request(pair: Lab, users: Users, say: Say) -> None:
-    rounds = [_failures(pair, users, say, "switchover", lambda _: _switch_over(pair)) for _ in range(_SWITCHOVERS)]
+    rounds = [
+        _failures(pair, users, say, "switchover", lambda _: _switch_over(pair)) for _ in range(_SWITCHOVERS)
+    ]
     assert sum(map(bool, rounds)) <= 1 and max(map(len, rounds)) <= 2, rounds
 
 
 def test_nor_does_a_server_that_is_slow_to_stop(pair: Lab, users: Users, say: Say) -> None:
     def act(active: str) -> None:
         pids = pair.ask(active, f"echo {PIDS}").stdout.strip()
-        pair.ask(active, _SLOW_STOP.format(vip=pair.vip["address"], socket="/run/mysqld/mysqld.sock", pids=pids))
+        pair.ask(
+            active, _SLOW_STOP.format(vip=pair.vip["address"], socket="/run/mysqld/mysqld.sock", pids=pids)
+        )
         done = pair.runner("switchover")
         assert float(done["outage"].split()[0]) > 12, done
 
@@ -98,7 +102,11 @@ def test_a_killed_server_fails_only_the_requests_inside_it(pair: Lab, users: Use
 
 
 @pytest.mark.parametrize("fault", ["power ACTIVE off", "freeze ACTIVE"])
-def test_a_lost_node_fails_at_most_one_request_of_each_user(pair: Lab, users: Users, say: Say, fault: str) -> None:
-    failed = _failures(pair, users, say, fault, lambda active: pair.verb(*fault.replace("ACTIVE", active).split()))
+def test_a_lost_node_fails_at_most_one_request_of_each_user(
+    pair: Lab, users: Users, say: Say, fault: str
+) -> None:
+    failed = _failures(
+        pair, users, say, fault, lambda active: pair.verb(*fault.replace("ACTIVE", active).split())
+    )
     pair.verb("mend")
     assert max(Counter(one["worker"] for one in failed).values(), default=0) <= 1, failed

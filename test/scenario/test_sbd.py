@@ -6,7 +6,6 @@ it cannot show a frozen kernel being reset.
 
 from __future__ import annotations
 
-
 from collections.abc import Callable, Iterator
 
 import pytest

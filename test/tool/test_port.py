@@ -1,4 +1,4 @@
-"""The port through stops and starts: the agents for server and address, real servers, and a network of the test's own."""
+"""The port through stops and starts: the agents, real servers, and a network of the test's own."""
 
 from __future__ import annotations
 

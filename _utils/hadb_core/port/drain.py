@@ -19,7 +19,7 @@ from hadb_core.port import instance, sockets
 from hadb_core.port.instance import Instance
 
 LONGEST = 2.0
-"""Seconds. A client whose SYNs are dropped sends the last one after 7, and the VIP has to be on the other node by then."""
+"""Seconds. A client whose SYNs are dropped sends the last one after 7; by then the VIP has to have moved."""
 # A client that has been quiet for less may be between its ping and its first statement.
 _QUIET = 0.5  # s
 # InnoDB renews INNODB_TRX only when nobody has read it for 0.1 s.
@@ -103,7 +103,9 @@ def _gate(listener: socket.socket, vip: str, port: int) -> socket.socket:
     return gate
 
 
-def _close_between_transactions(ours: Instance, vips: Collection[str], listeners: Sequence[socket.socket]) -> None:
+def _close_between_transactions(
+    ours: Instance, vips: Collection[str], listeners: Sequence[socket.socket]
+) -> None:
     """Return when no session is left, the time is up, or the server does not answer."""
     server = DbSession(ours.socket)
     with contextlib.suppress(HadbError, OSError), _within(LONGEST):

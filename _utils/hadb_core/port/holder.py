@@ -15,7 +15,7 @@ from hadb_core.port import instance, sockets
 from hadb_core.port.instance import Instance
 
 LONGEST_WAIT = int(os.environ.get("HADB_LONGEST_WAIT", "45"))
-"""Seconds without a server after which clients are refused. After 60, Nova would list its servers without that cell's."""
+"""Seconds without a server after which clients are refused. After 60, Nova would leave the cell out of its lists."""
 STARTING = ".new"
 """What the name of the Unix socket ends with until the server answers."""
 _FIRST_USE = 10  # s in which the VIP or the server follows that the port was opened for
@@ -121,7 +121,11 @@ def _passed(ours: Instance) -> dict[str, str]:
         one.close()
     for number, copy in enumerate(above, _FIRST_PASSED):
         os.dup2(copy, number)
-    return {"LISTEN_PID": str(os.getpid()), "LISTEN_FDS": str(len(above)), "LISTEN_FDNAMES": ":".join([*names, "unix"])}
+    return {
+        "LISTEN_PID": str(os.getpid()),
+        "LISTEN_FDS": str(len(above)),
+        "LISTEN_FDNAMES": ":".join([*names, "unix"]),
+    }
 
 
 def _unix_listener(path: str) -> socket.socket:

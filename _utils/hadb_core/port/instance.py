@@ -23,7 +23,9 @@ class Instance:
         self.socket: str = self._database["socket"]
         # hadb writes the option file, so each line is `name = value` in one spelling.
         lines = (line.partition("=") for line in _text(self._database["config_file"]).splitlines())
-        options = {name.strip().removeprefix("loose_"): value.partition("#")[0].strip() for name, _, value in lines}
+        options = {
+            name.strip().removeprefix("loose_"): value.partition("#")[0].strip() for name, _, value in lines
+        }
         self.port = int(options["port"])
         self.extra_port = int(options.get("extra_port", 0))
         self._bind_address = options["bind_address"]

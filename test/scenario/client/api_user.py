@@ -1,7 +1,7 @@
 """Users of Nova's real API, without Keystone or a message queue: each lists servers and creates flavors in turn.
 
-Run by Nova's Python inside the lab's network as ``api_user.py FOLDER``; the folder has ``nova.conf``, and gets a log like
-that of ``pooled.py``. A 5xx and a list that is too short are errors.
+Run by Nova's Python inside the lab's network as ``api_user.py FOLDER``; the folder has ``nova.conf``, and gets a log
+like that of ``pooled.py``. A 5xx and a list that is too short are errors.
 """
 
 from __future__ import annotations

@@ -43,7 +43,9 @@ class Users:
             argv = [f"{NOVA}/nova-manage", f"--config-file={self._folder}/nova.conf", *words.split()]
             done = run(self._lab.inside(argv), check=False, timeout=_SET_UP_SECONDS)
             assert done.returncode in (0, _EXISTS if "create_cell" in words else 0), done.stdout + done.stderr
-        self._process = subprocess.Popen(self._lab.inside([f"{NOVA}/python", "-P", api_user.__file__, str(self._folder)]))
+        self._process = subprocess.Popen(
+            self._lab.inside([f"{NOVA}/python", "-P", api_user.__file__, str(self._folder)])
+        )
         self.wait_served()
 
     def wait_served(self) -> None:
@@ -52,7 +54,9 @@ class Users:
 
         def hanging() -> list[str]:
             assert self._process and self._process.poll() is None, "Nova's API has ended"
-            return no_client_hangs([one for one in self.requests(since) if one["began"] > since], api_user.USERS, since)
+            return no_client_hangs(
+                [one for one in self.requests(since) if one["began"] > since], api_user.USERS, since
+            )
 
         until(lambda: not hanging(), _BACK_SECONDS, lambda: str(hanging()), 0.5)
 

@@ -1,4 +1,4 @@
-"""Second faults while clients wait at a held port. The pooled clients have no timeout, so I7 finds one that is left hanging."""
+"""Second faults while clients wait at a held port. I7 finds a pooled client that is left hanging."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ def lose_target(stage: Stage) -> None:
     """The target of a switchover loses its power while clients wait at it; the database returns to where it was."""
     lab, server = stage.lab, stage.server(stage.active)
     # A frozen filesystem keeps the old server from ending, and so the clients waiting.
-    freeze = f"while ip -o address | grep -q ' {lab.vip['address']}/'; do sleep 0.05; done; fsfreeze --freeze {lab.mount}"
+    gone = f"while ip -o address | grep -q ' {lab.vip['address']}/'; do sleep 0.05; done"
+    freeze = f"{gone}; fsfreeze --freeze {lab.mount}"
     lab.ask(stage.active, f'systemd-run --quiet --collect sh -c "{freeze}"')
     lab.ask(stage.active, f"crm_resource --move --resource db --node {stage.passive}")
     try:
@@ -29,7 +30,9 @@ def lose_target(stage: Stage) -> None:
         lab.ask(stage.active, "crm_resource --clear --resource db")
     finally:
         lab.ask(stage.active, f"fsfreeze --unfreeze {lab.mount}", check=False)
-    until(lambda: stage.server(stage.active) not in ("", server), FAILOVER, "the database does not return", POLL)
+    until(
+        lambda: stage.server(stage.active) not in ("", server), FAILOVER, "the database does not return", POLL
+    )
     stage.wait_home(stage.active)
 
 
