@@ -199,16 +199,17 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     )
     settings = master["hadb.document"]()
     away = absent(settings["nodes"], facts)
+    # Of a site without SBD, that proof is listed only where it fails.
+    listed = [proof for proof in proofs.TOPICS if proof != "sbd" or "sbd" in settings["fencing"]]
     if away:
         return _failed(
-            dict.fromkeys(proofs.TOPICS, "not checked: both nodes have to answer") | {"nodes": report(away)}
+            dict.fromkeys(listed, "not checked: both nodes have to answer") | {"nodes": report(away)}
         )
     findings = {proof: proofs.prove(proof, settings, facts) for proof in proofs.TOPICS}
     findings["clients"] += takeover.of_service(facts, "down")
-    result = {proof: report(found) if found else "proven" for proof, found in findings.items()}
-    # "proven" would read as if this site had SBD.
-    if "sbd" not in settings["fencing"] and not findings["sbd"]:
-        del result["sbd"]
+    result = dict.fromkeys(listed, "proven") | {
+        proof: report(found) for proof, found in findings.items() if found
+    }
     warnings = [*takeover.warnings(facts), *cib_fencing.lone_level(settings)]
     if warnings:
         result["warnings"] = report(warnings)

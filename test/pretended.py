@@ -80,6 +80,7 @@ def known(node: str, built: bool) -> dict[str, Any]:
         "corosync": facts.corosync(node, running=built),
         "cluster": facts.cluster() if built else down,
         "reservations": {},
+        "sbd": {"wwid": ""},
         "configuration": [],
         "settings": [],
         "unfit": [],

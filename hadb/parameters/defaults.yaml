@@ -25,7 +25,7 @@ storage:
   failover_after: 18          # s without any path after which a node leaves the database to a peer that has them
   multipath:
     manage: true
-    polling_interval: 5       # s, multipath.conf(5); a path is checked this often at first; one that works up to four times less often
+    polling_interval: 5       # s, multipath.conf(5); each path is checked this often
     no_path_retry: 26         # polling intervals without any path until I/O fails; never queue for ever
     fast_io_fail_tmo: 5       # s until I/O on a lost path is tried on another one
     extra_wwids: []           # further LUNs that keep a map, such as a root disk on the SAN

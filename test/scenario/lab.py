@@ -52,6 +52,11 @@ _REBOOT_SECONDS = 120.0
 _FORMULA = ("salt", "salt-run")
 
 
+def is_lone_level(said: str) -> bool:
+    """Return whether a text is nothing but the warning that only BMCs fence."""
+    return said.startswith("cluster, one-fencing-level:") and "\n" not in said
+
+
 class FrontEndError(LabError):
     """The lab's front end did not do what it was told: the lab's own trouble, whatever the cluster does."""
 
@@ -206,6 +211,10 @@ class Lab:
     def runner(self, name: str, *words: str) -> Any:
         """Return what ``salt-run hadb.NAME`` answers, which may be a failure."""
         return document(self.verb("salt-run", "--out=json", f"hadb.{name}", *words, check=False, timeout=ORCHESTRATION_SECONDS))
+
+    def verified(self) -> set[str]:
+        """Return all that ``hadb.verify`` says, but for its warning that the lab's site has only BMCs."""
+        return {str(said) for said in self.runner("verify").values() if not is_lone_level(str(said))}
 
     def apply(self, *words: str, target: str = "*") -> CompletedProcess[str]:
         """Run ``state.apply hadb`` on nodes; the result may be a failure."""

@@ -155,7 +155,7 @@ def test_a_lost_data_directory_comes_back(site: Lab) -> None:
     _wait_status(site, "DOWN: ")
     assert _restore(site, "until=now").endswith("where the archive ends")
     assert _rows(site) == rows
-    assert set(site.runner("verify").values()) == {"proven"}
+    assert site.verified() == {"proven"}
 
 
 def test_a_cluster_that_is_rebuilt_from_nothing_gets_its_data_back(site: Lab, session: Session) -> None:

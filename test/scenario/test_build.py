@@ -98,7 +98,7 @@ def test_build_goes_on_after_interruptions(blank: Lab, session: Session) -> None
 
 @pytest.mark.smoke
 def test_blank_nodes_become_a_database_that_passes_every_check(converged: Lab) -> None:
-    assert set(converged.runner("verify").values()) == {"proven"}
+    assert converged.verified() == {"proven"}
 
 
 @pytest.mark.parametrize(

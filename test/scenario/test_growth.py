@@ -111,8 +111,7 @@ def _grow(stage: Stage) -> None:
         assert _size(stage) > before, "the filesystem has not grown"
         for again in ("hadb.orch.grow", "hadb.orch"):
             assert changed(_run(lab, again)) == {}, f"{again} finds something to do after the growth"
-        proofs = document(lab.verb("salt-run", "--out=json", "hadb.verify", check=False))
-        assert set(proofs.values()) == {"proven"}, proofs
+        assert lab.verified() == {"proven"}
     power_off_active(stage)
 
 

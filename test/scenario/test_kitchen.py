@@ -80,7 +80,7 @@ def test_from_nothing_a_pair_is_built_proven_and_taken_down(session: Session) ->
     finally:
         up(session.lab)
     assert done.returncode == 0, done.stdout[-4000:]
-    assert done.stdout.count("proven") == len(TOPICS), done.stdout[-4000:]
+    assert done.stdout.count("proven") == len(TOPICS.keys() - {"sbd"}), done.stdout[-4000:]
     assert not Path("/run/netns/hadb-kitchen").exists(), "the lab that Kitchen began is still there"
 
 

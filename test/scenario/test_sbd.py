@@ -101,8 +101,9 @@ SCENARIOS = (
     Scenario("sbd, other plug pulled", pull_the_other_plug, fenced=("active",), fencing_fails=("active",),
              budget=CUT_OFF, explained=_EVERY_DEVICE, cases=("F7",)),
     Scenario("sbd, array pauses for two minutes", pause_array, budget=160.0, cases=("S4",)),
-    Scenario("sbd, split without bmcs", split_without_bmcs, perhaps=_BOTH, fencing_fails=_BOTH, budget=FAILOVER,
-             explained=_EVERY_DEVICE, cases=("F5",)),
+    # `refused`: no BMC has cut the power of the node that is fenced.
+    Scenario("sbd, split without bmcs", split_without_bmcs, perhaps=_BOTH, refused=_BOTH, fencing_fails=_BOTH,
+             budget=FAILOVER, explained=_EVERY_DEVICE, cases=("F5",)),
     Scenario("sbd stopped by hand", stop_sbd),
 )  # fmt: skip
 

@@ -65,7 +65,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     before_1_0 = release.name in released.BEFORE_1_0
     changed = released.differences(configured, _settings(lab))
     assert released.unannounced(changed) == []
-    assert before_1_0 or all(released.HEALTH_RULE in line for line in changed), changed
+    assert before_1_0 or all(released.SINCE_1_0.search(line) for line in changed), changed
     told = document(
         lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
     )
@@ -81,7 +81,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     with released.in_place(release):
         build(lab)
     assert _processes(lab) == running, "something was restarted on the way back"
-    assert not [place for place in _settings(lab) if released.HEALTH_RULE in place]
+    assert not [place for place in _settings(lab) if released.SINCE_1_0.search(place)]
     if not before_1_0:
         stage.wait_told("OK: ")
 

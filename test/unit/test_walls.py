@@ -18,7 +18,7 @@ DOORS = {
     "status": {"pacemaker", "storage", "database", "effects", "port"},
     "monitor": {"pacemaker", "storage", "database", "corosync", "effects", "status", "port"},
     "port": {"effects"},
-    "adoption": {"pacemaker", "database", "corosync"},
+    "adoption": {"pacemaker", "storage", "database", "corosync"},
     "past": set(),
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage"},

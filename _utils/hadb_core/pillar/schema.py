@@ -201,7 +201,7 @@ STORAGE = record(
             {
                 "manage": flag("Manage multipath.conf and multipathd."),
                 "polling_interval": time(
-                    "Shortest time between two checks of a path, s; one that works is checked up to four times less often.",
+                    "Time between two checks of a path, s.",
                     "s",
                     1,
                     60,

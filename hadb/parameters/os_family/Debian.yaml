@@ -23,5 +23,4 @@ releases:
   '24': &ubuntu
     packages:
       cluster: [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents-base, resource-agents-extra]
-      sbd: [sbd, fence-agents-base]
   '26': *ubuntu

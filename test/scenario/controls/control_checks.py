@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from scenario.formula.salt_result import minions
-from scenario.lab import document
+from scenario.lab import document, is_lone_level
 from scenario.secrets import canaries, secrecy
 from scenario.secrets.watch import Watch
 from scenario.stage import Stage
@@ -21,7 +21,8 @@ _CALLS = 5
 
 def sentences(answer: Any) -> list[str]:
     """Return what a runner such as ``hadb.verify`` complains about, a line each."""
-    return [line for text in _texts(answer) if text not in _FINE for line in text.splitlines()]
+    lines = (line for text in _texts(answer) if text not in _FINE for line in text.splitlines())
+    return [line for line in lines if not is_lone_level(line)]
 
 
 def drift(answer: Mapping[str, Any]) -> list[str]:

@@ -22,10 +22,13 @@ _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_*")
 
 HEALTH_RULE = "/loc-db-health"
-"""All that an upgrade from 1.0.0 adds to the cluster's configuration: this constraint, and its id in hadb's tag."""
+STOP_ORDER = r"/ord-stop-vip-|/ord-vip-[^/]+: .* symmetrical=false"
+SINCE_1_0 = re.compile(f"{HEALTH_RULE}|{STOP_ORDER}")
+"""All that an upgrade from 1.0.0 changes in the cluster's configuration: these constraints, and their ids in hadb's tag."""
 # What an upgrade from before 1.0.0 changes in the cluster's configuration, as a pattern of its line in :func:`differences`, and the changelog's words.
 CHANGES = {
     HEALTH_RULE: "`loc-db-health`",
+    STOP_ORDER: "`ord-stop-vip-NAME`",
     r"/ord-vip-[^/]+: .* kind=Mandatory .* -> .* kind=Optional ": "the order of an address and the server is optional",
     r"-transition-delay: absent -> ": "a lost node is dealt with after a tenth of a second",
     r"/vip-[^/]+-meta_attributes(/.*migration-threshold)?: absent -> ": "an address has the migration-threshold INFINITY",

@@ -31,12 +31,13 @@ BY_THE_RUNNER = (
     "hadb.release",
 )
 
-# What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py and test_sites.py.
+# What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py, test_sbd.py and test_sites.py.
 BY_OTHER_TESTS = (
     "dbbackup.follow", "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
     "pacemaker.adoption_begun", "pacemaker.adopted", "pacemaker.begin_adoption", "hadb.adoption", "hadb.adoptable",
     "dbliving.server", "dbliving.adoption", "dbtrial.variables", "dbtls.status", "dbtls.install", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
+    "sbd.status", "sbd.lun", "sbd.relied_on", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
 )  # fmt: skip
 
 # On each node, by `state.apply hadb` and by the steps of `hadb.orch`; and on the master, by `hadb.orch` itself.

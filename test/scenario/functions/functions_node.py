@@ -6,6 +6,7 @@ import json
 
 from hadb_core import VERSION
 from scenario.functions.function_call import ACTIVE, MASTER, PASSIVE, SCRATCH, Call, Known, Runner
+from scenario.lab import is_lone_level
 
 _BMC = f"{SCRATCH}/bmc"
 _TOPICS = [
@@ -116,7 +117,7 @@ RUNNER = (
     Runner("hadb.status", MASTER, {}, lambda a, k: a["database"] == k.active and set(a["vips"].values()) == {k.active}
            and a["fencing"] == k.lab.fences and a["holds"] == []),
     Runner("hadb.check", MASTER, {}, lambda a, k: a["pillar"] == "valid" and a["preflight"] == "passed"),
-    Runner("hadb.verify", MASTER, {}, lambda a, k: set(a.values()) == {"proven"}),
+    Runner("hadb.verify", MASTER, {}, lambda a, k: all(one == "proven" or is_lone_level(one) for one in a.values())),
     Runner("hadb.pending", MASTER, {}, lambda a, k: a == {"waiting": {}}),
     Runner("hadb.rotate", MASTER, {}, lambda a, k: a["result"] == "the pillar replaces no password"),
     Runner("hadb.rotate", MASTER, {"key": True}, lambda a, k: a["result"] == "Corosync has a new key, and all checks pass"),

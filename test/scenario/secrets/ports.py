@@ -11,7 +11,7 @@ from typing import Any
 # TCP sockets that listen and UDP sockets that take from anybody, with their programs; only root is told those.
 COMMAND = "ss -lntupH"
 _PROGRAM = re.compile(r'users:\(\("([^"]*)"')
-_SERVERS = ("mariadbd", "mysqld")
+_SERVERS = ("mariadbd", "mysqld", "hadb-port")
 
 
 @dataclass(frozen=True)

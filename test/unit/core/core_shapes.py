@@ -22,6 +22,7 @@ def whole() -> dict[str, Any]:
             "bmc": dict(BMC),
             "cipher_zero": {"refused": True},
             "reservations": {},
+            "sbd": {"wwid": ""},
             "unfit": [],
             "certificates": {},
             "takeover": dict(READY),

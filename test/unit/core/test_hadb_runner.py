@@ -332,9 +332,17 @@ def test_minions_may_have_other_names_than_their_nodes(master):
     assert master.runner.status()["nodes"] == {"db1": "Pacemaker runs", "db2": "Pacemaker runs"}
 
 
+# What verify says of the lab's site, which has no SBD.
+LONE = (
+    "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, "
+    "the failover waits for a human. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
+)
+PROVEN = dict.fromkeys(proofs.TOPICS.keys() - {"sbd"}, "proven") | {"warnings": LONE}
+
+
 def test_every_proof_is_made_and_said_to_hold(master):
     master.facts = whole()
-    assert master.runner.verify() == dict.fromkeys(proofs.TOPICS, "proven")
+    assert master.runner.verify() == PROVEN
     assert set(master.topics[0][0]) == {
         "takeover",
         *(one for topics in proofs.TOPICS.values() for one in topics),
@@ -350,9 +358,7 @@ def test_a_proof_that_does_not_hold_is_told_beside_the_others_and_ends_salt_run_
             "db2, fencing: expected the BMC of db1 to answer 'power is on'; found off. What to do: check address, account and password under hadb:nodes:db1:bmc, and that IPMI over LAN is enabled"
         )
     )
-    assert shown == dict.fromkeys([proof for proof in proofs.TOPICS if proof != "fencing"], "proven") | {
-        "retcode": 1
-    }
+    assert shown == {proof: said for proof, said in PROVEN.items() if proof != "fencing"} | {"retcode": 1}
 
 
 @pytest.mark.parametrize("verb", ["status", "verify", "check"])
@@ -455,7 +461,7 @@ def test_a_standby_on_purpose_is_said_once_and_is_no_failure(master):
         known["nodes"]["db2"]["standby"] = True
         known["resources"]["fence-db1"] |= {"active": False, "node": ""}
     told = "db2, takeover: the node is in standby. What to do: `crm node online db2`"
-    assert master.runner.verify() == dict.fromkeys(proofs.TOPICS, "proven") | {"warnings": told}
+    assert master.runner.verify() == PROVEN | {"warnings": f"{told}\n{LONE}"}
 
 
 def test_a_silent_minion_of_a_node_that_is_online_is_told_so(master):
@@ -497,8 +503,8 @@ def test_an_old_master_is_told_before_its_pillar_is_judged(master):
 
 def test_the_check_lets_good_nodes_pass(master):
     master.facts = whole()
-    assert master.runner.check() == snapshot({"pillar": "valid", "preflight": "passed"})
-    assert master.topics == [[["system", "luns", "bmc", "cipher_zero", "configuration", "settings"]]]
+    assert master.runner.check() == {"pillar": "valid", "preflight": "passed", "warnings": [LONE]}
+    assert master.topics == [[["system", "luns", "sbd", "bmc", "cipher_zero", "configuration", "settings"]]]
 
 
 def test_the_check_names_the_key_of_a_quorum_device_whose_minion_is_unknown(master):
@@ -525,6 +531,9 @@ def test_the_check_names_what_speaks_against_going_on(master):
     assert master.runner.check() == snapshot(
         {
             "pillar": "valid",
+            "warnings": [
+                "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, the failover waits for a human. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
+            ],
             "preflight": "db1, name: expected host name db1; found web1. What to do: the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
             "retcode": 1,
         }

@@ -27,13 +27,13 @@ UNTIMED = {"operations": {"server": {"monitor-ask": {"timeout": 60, "depth": 10}
         (
             {"properties": {"stonith-watchdog-timeout": 10}},
             snapshot(
-                "hadb:pacemaker:properties:stonith-watchdog-timeout: 10 stops Pacemaker and Corosync on both nodes for good, because hadb runs no watchdog daemon (sbd). What to do: remove the line"
+                "hadb:pacemaker:properties:stonith-watchdog-timeout: 10 is for diskless SBD, which hadb does not run; on a node without sbd it stops Pacemaker and Corosync for good. What to do: remove the line"
             ),
         ),
         (
             {"properties": {"fencing-watchdog-timeout": "5s"}},
             snapshot(
-                "hadb:pacemaker:properties:fencing-watchdog-timeout: 5s stops Pacemaker and Corosync on both nodes for good, because hadb runs no watchdog daemon (sbd). What to do: remove the line"
+                "hadb:pacemaker:properties:fencing-watchdog-timeout: 5s is for diskless SBD, which hadb does not run; on a node without sbd it stops Pacemaker and Corosync for good. What to do: remove the line"
             ),
         ),
         (

@@ -102,7 +102,11 @@ def test_another_set_of_agents_is_told_by_name_and_keeps_every_id(running):
     assert changes["property priority-fencing-delay"] == {"old": "3s", "new": "0s"}
     assert all(change["old"] or change["new"] for change in changes.values())
     merged = cib_merge.merge(running, wanted(given))
-    assert cib_merge.owned(merged) == cib_merge.owned(running)
+    assert set(cib_merge.owned(merged)) == {
+        *cib_merge.owned(running),
+        "ord-stop-vip-glance",
+        "ord-stop-vip-nova",
+    }
     assert not plan(cib_merge.merge(merged, wanted(document())), wanted(document())), "and back"
 
 

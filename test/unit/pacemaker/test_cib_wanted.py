@@ -46,7 +46,12 @@ def test_an_address_waits_for_no_volume_is_where_the_group_is_and_starts_before_
     for name in ("vip-glance", "vip-nova"):
         together, before = facts(by_id(found, f"col-{name}")), facts(by_id(found, f"ord-{name}"))
         assert together == {"rsc": name, "with-rsc": "db", "score": "INFINITY"}
-        assert before == {"first": name, "then": "db-server", "kind": "Optional"}
+        order = {"first": name, "then": "db-server", "kind": "Optional"}
+        if chosen()["pacemaker"]["agents"] == "hadb":
+            order["symmetrical"] = "false"
+            stops = {"first-action": "stop", "then-action": "stop"}
+            assert facts(by_id(found, f"ord-stop-{name}")) == order | stops
+        assert before == order
         assert facts(by_id(found, name))["meta migration-threshold"] == "INFINITY"
     orders = [item for item in found.constraints if item.tag == "rsc_order"]
     assert {item.get("first") for item in orders} == {"vip-glance", "vip-nova"}

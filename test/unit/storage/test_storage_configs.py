@@ -188,6 +188,8 @@ defaults {
 	# A LUN gets its map also when only one path is there, as after booting with a dead fabric.
 	find_multipaths no
 	polling_interval 5
+	# A path that the kernel has failed keeps its interval, which would have grown fourfold: its return would be seen late.
+	max_polling_interval 5
 }
 blacklist {
 	wwid ".*"
