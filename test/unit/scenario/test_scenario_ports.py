@@ -63,7 +63,7 @@ def test_what_a_node_needs_is_all_that_listens() -> None:
         (TOLD.replace("172.16.1.1:5405", "10.20.0.11:5405") + TOLD, "db1: corosync at udp 10.20.0.11 port 5405 listens"),
         (TOLD.replace('"sshd",pid=26698', '"nc",pid=26698'), "db1: nc at tcp :: port 22 listens"),
         (without("5406"), "db1: corosync at udp 172.16.2.1 port 5406 does not listen"),
-        (without("mariadbd"), "db1: mariadbd or mysqld at tcp 0.0.0.0 port 3306 does not listen"),
+        (without("mariadbd"), "db1: mariadbd or mysqld or hadb-port at tcp 0.0.0.0 port 3306 does not listen"),
         (without("sshd"), "db1: sshd or systemd at tcp * port 22 does not listen"),
     ],
 )
