@@ -6,7 +6,7 @@ checks the names that it is given, waits until the cluster has settled, and tell
 
 import time
 
-from hadb_core import arguments, files
+from hadb_core import AGENT_STATE, arguments, files
 from hadb_core.effects import journal, preference
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
@@ -23,7 +23,7 @@ _MOVE = 300
 # Seconds for an off and an on of a slow BMC, with Pacemaker's own repetitions.
 _FENCE = 600
 # ocf:hadb:server leaves it.
-_KILLED = f"/run/hadb/agents/{SERVER}.killed"
+_KILLED = f"{AGENT_STATE}/{SERVER}.killed"
 
 
 def __virtual__():

@@ -56,6 +56,7 @@ def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
         "other_device": ""
         if Path(device or wanted.device).resolve() == Path(wanted.device).resolve()
         else device,
+        "own_watchdog": sbd.own_watchdog(text),
         "watchdog": watchdog.described(wanted.watchdog),
         "lun": _lun(wanted.wwid),
     }
@@ -120,6 +121,8 @@ def arm(document: dict[str, Any]) -> None:
     """
     wanted = _wanted(document)
     _mapped(wanted)
+    if sbd.own_watchdog(before := files.read(sbd.CONFIG) or ""):
+        files.replace(f"{sbd.CONFIG}.before-hadb", before)
     files.replace(sbd.CONFIG, sbd.config(wanted))
     # This also has systemd read hadb's drop-in.
     _run("systemctl", "enable", _UNIT)

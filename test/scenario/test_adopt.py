@@ -118,6 +118,8 @@ def _described_by_itself(lab: Lab, folder: Path) -> Lab:
         node["bmc"]["password"] = lab.pillar["nodes"][name]["bmc"]["password"]
     for name, account in site["hadb"]["database"]["accounts"].items():
         account["password"] = lab.pillar["database"]["accounts"].get(name, {"password": PASSWORD})["password"]
+    if wwid := site["hadb"].get("fencing", {}).get("sbd"):
+        site["hadb"]["fencing"]["sbd"] = {"wwid": wwid, "watchdog": "softdog"}
     file = folder / "written.sls"
     file.write_text(yaml.safe_dump(site, sort_keys=False))
     ssh.send(lab.run, "salt", file.read_bytes(), *WRITE_PILLAR)

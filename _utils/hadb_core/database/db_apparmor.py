@@ -11,6 +11,7 @@ import posixpath
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from hadb_core import AGENT_STATE
 from hadb_core.database import db_datadir, db_server, db_tls
 
 DIRECTORY = "/etc/apparmor.d"
@@ -51,11 +52,11 @@ def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "", tl
     if backups:
         places += [backups, db_server.OF_BACKUPS]
     lines = [line for place in places for line in (f"  {place}/ r,", f"  {place}/** rwk,")]
-    # The socket has a lock file beside it.
-    lines += [f"  {pattern} rw," for path in paths for pattern in (path, f"{path}.lock")]
+    # The socket has a lock file beside it, and another name while the server starts.
+    lines += [f"  {pattern} rw," for path in paths for pattern in (path, f"{path}.lock", f"{path}.new")]
     lines += [f"  {db_tls.DIRECTORY}/* r,"] if tls else []
     # What a server says before it opens its log goes to a file of ocf:hadb:server.
-    return [*lines, f"  {config} r,", "  /run/hadb/agents/*.output w,"]
+    return [*lines, f"  {config} r,", f"  {AGENT_STATE}/*.output w,"]
 
 
 def override(flavour: str, lines: Sequence[str], profiles: Mapping[str, str], local: str) -> Override | None:

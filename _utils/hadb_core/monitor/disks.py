@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from hadb_core import files
+from hadb_core import AGENT_STATE, files
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor.node import Node
@@ -18,7 +18,7 @@ from hadb_core.notices import TOLD
 from hadb_core.process import directly, run
 
 # Ends the wait of hadb's resource agents, for I/O that hangs on paths which look alive.
-GIVEN_UP = Path("/run/hadb/agents/storage-given-up")
+GIVEN_UP = Path(AGENT_STATE, "storage-given-up")
 _INTERVAL = 1  # s
 _COMMAND_TIMEOUT = 30  # s, SD_TIMEOUT of Linux
 _LIVING_PATH = re.compile(r" \d+:\d+ A ")

@@ -8,6 +8,7 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
+from hadb_core import AGENT_STATE
 from hadb_core.effects import attributes, cluster
 from hadb_core.monitor.node import Node
 from hadb_core.notices import BAD, DEGRADED
@@ -20,7 +21,7 @@ _FIRST_PAUSE, _LONGEST_PAUSE = 10, 160  # s between two starts of a server that 
 _CALM = 900  # s without a crash that end a crash loop
 _CRASHES = (f"fail-count-{SERVER}#monitor", f"fail-count-{SERVER}#asyncmon")
 # ocf:hadb:lvm leaves RESOURCE.delayed there when its start has lacked the LUNs.
-_AGENT_STATE = Path("/run/hadb/agents")
+_AGENT_STATE = Path(AGENT_STATE)
 _DELAYED_INTERVAL = 5  # s
 
 

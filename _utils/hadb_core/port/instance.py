@@ -6,7 +6,9 @@ import json
 import mmap
 import os
 
-STATE = os.environ.get("HADB_AGENT_STATE", "/run/hadb/agents")
+from hadb_core import AGENT_STATE
+
+STATE = os.environ.get("HADB_AGENT_STATE", AGENT_STATE)
 HOLDER_FILE = f"{STATE}/port.holder"
 HOLDER_NAME = "hadb-port"
 _SERVER_FILE = f"{STATE}/db-server.pid"

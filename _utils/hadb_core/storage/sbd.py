@@ -17,7 +17,7 @@ _SOFTDOG_DEVICE = "/dev/watchdog-softdog"
 _MAPS = "/dev/disk/by-id/dm-uuid-mpath-"
 _MANAGED = "# Managed by Salt (hadb); changes by hand are overwritten.\n"
 SWITCHED_OFF = f"{_MANAGED}# Without a device, sbd.service does not start.\n"
-_DEVICE_LINE = re.compile(r"""^SBD_DEVICE=["']?([^"'\n]*)""", re.MULTILINE)
+_SETTING = re.compile(r"""^(\w+)=["']?([^"'\n]*)""", re.MULTILINE)
 _SHORTEST_TIMEOUT = 10  # s
 
 # struct sector_header_s: magic, version, slots, sector size, and the timeouts watchdog, allocate, loop and msgwait.
@@ -107,7 +107,13 @@ SBD_OPTS="-s 86400"
 
 def configured_device(text: str) -> str:
     """Return ``SBD_DEVICE`` of a configuration file, ``""`` where it has none."""
-    return next(reversed(_DEVICE_LINE.findall(text)), "")
+    return str(dict(_SETTING.findall(text)).get("SBD_DEVICE", ""))
+
+
+def own_watchdog(text: str) -> str:
+    """Return the watchdog of an SBD that the site has set up itself; ``""`` where there is none, or it is hadb's."""
+    is_own = configured_device(text) and not text.startswith(_MANAGED)
+    return str(dict(_SETTING.findall(text)).get("SBD_WATCHDOG_DEV", "/dev/watchdog")) if is_own else ""
 
 
 def configured_wwid(text: str) -> str:

@@ -148,3 +148,6 @@ def _of_daemon(sbd: Wanted, seen: Seen) -> Iterator[tuple[str, str]]:
             f"sbd is set up for {other}, not for LUN {sbd.wwid}",
             f"name that LUN under {KEY}; to change the LUN, first take SBD off (docs/howto/sbd.md)",
         )
+    if seen["own_watchdog"] not in ("", sbd.watchdog) and not sbd.loads_softdog:
+        own = seen["own_watchdog"]
+        yield f"sbd uses the watchdog {own}, not {sbd.watchdog}", f"write `watchdog: {own}` under {KEY}"

@@ -26,7 +26,9 @@ _PLAIN = {
 GRANT SELECT ON nova.* TO keystone@salt;
 CREATE USER neutron@'10.20.0.%' IDENTIFIED BY '{PASSWORD}' REQUIRE SSL;""",
 }  # fmt: skip
-KINDS = {"appendix": _USUAL, "pcs": _USUAL, "plain": _PLAIN}
+KINDS = {"appendix": _USUAL, "pcs": _USUAL, "plain": _PLAIN, "sbd": _USUAL}
+_SBD_DEVICE = "/dev/disk/by-id/dm-uuid-mpath-360014052000000000000000000000000"
+_SBD = f"primitive pill stonith:fence_sbd params devices={_SBD_DEVICE} op monitor interval=60\n"
 _INSTALL_SECONDS = 400.0
 _PROPERTIES = "property stonith-enabled=true\nrsc_defaults resource-stickiness=1000\n"
 
@@ -38,7 +40,7 @@ def build(lab: Lab, kind: str) -> None:
         With the pillar that the pair would have; only addresses and passwords are taken from it.
     kind
         One of :data:`KINDS`: the specification's appendix with today's agents, as ``pcs`` users build them, or with
-        the package's own data directory on XFS, host names, TLS grants and a second service.
+        the package's own data directory on XFS, host names, TLS grants and a second service; or the appendix with SBD.
     """
     first, wwid = lab.nodes[0], lab.pillar["storage"]["luns"][0]["wwid"]
     agents = "fence-agents-ipmilan" if "debian13" in str(lab.run.record.read_text()) else "fence-agents"
@@ -46,11 +48,14 @@ def build(lab: Lab, kind: str) -> None:
     of_each(lab.nodes, lambda node: _script(lab, node, "packages", WWID=wwid, FENCING=agents, **chosen))
     password = lab.pillar["database"]["accounts"]["nova"]["password"]
     key = _script(lab, first, "volume", WWID=wwid, PASSWORD=password, **chosen).splitlines()[-1]
+    for node in lab.nodes if kind == "sbd" else ():
+        _script(lab, node, "sbd", DEVICE=_SBD_DEVICE, FENCING=agents.replace("ipmilan", "sbd"))
     of_each(lab.nodes, lambda node: _script(lab, node, "cluster", KEY=key, **chosen))
     until(
         lambda: len(_online(lab, first)) == len(lab.nodes), WHOLE_SECONDS, "the nodes do not find each other"
     )
-    resources = _filled(kind, VIP=lab.vip["address"])
+    resources = _filled("appendix" if kind == "sbd" else kind, VIP=lab.vip["address"])
+    resources += _SBD if kind == "sbd" else ""
     for node, known in lab.pillar["nodes"].items():
         bmc = known["bmc"]
         resources += _filled(

@@ -31,7 +31,8 @@ def test_socket_lock_option_file_and_draft_are_covered() -> None:
 def test_all_rules_in_their_order() -> None:
     places = ("/d", "/d.hadb-partial", "/run/hadb/database")
     assert db_apparmor.rules("/d", ["/s"], "/c") == [
-        *(rule for place in places for rule in (f"  {place}/ r,", f"  {place}/** rwk,")), "  /s rw,", "  /s.lock rw,", "  /c r,",
+        *(rule for place in places for rule in (f"  {place}/ r,", f"  {place}/** rwk,")), "  /s rw,", "  /s.lock rw,",
+        "  /s.new rw,", "  /c r,",
         "  /run/hadb/agents/*.output w,"]  # fmt: skip
 
 

@@ -25,7 +25,7 @@ HEADER = {"timeout": 10, "msgwait": 20, "slots": ["db2", "db1"]}
 HARDWARE = {"software": False, "nowayout": False, "holder": ""}
 BLANK = {
     "wwid": "", "running": False, "active": False, "corosync": True, "configured": False, "other_device": "",
-    "watchdog": HARDWARE, "lun": {"header": None, "content": []},
+    "own_watchdog": "", "watchdog": HARDWARE, "lun": {"header": None, "content": []},
 }  # fmt: skip
 ARMED = {**BLANK, "wwid": WWID, "running": True, "configured": True, "lun": {"header": HEADER, "content": []}}
 
@@ -61,6 +61,7 @@ def test_only_a_file_that_hadb_has_written_is_taken_off():
     assert sbd.configured_wwid(sbd.SWITCHED_OFF) == ""
     own = f'#SBD_DEVICE=""\nSBD_DEVICE="/dev/mapper/{WWID}"\n'
     assert (sbd.configured_wwid(own), sbd.configured_device(own)) == ("", f"/dev/mapper/{WWID}")
+    assert (sbd.own_watchdog(own), sbd.own_watchdog(sbd.config(WANTED))) == ("/dev/watchdog", "")
 
 
 @pytest.mark.parametrize(
@@ -75,6 +76,7 @@ def test_only_a_file_that_hadb_has_written_is_taken_off():
         (lun(slots=["db1", "mail1"]), "is the SBD device of mail1"),
         (lun(timeout=18), "could count as fenced before it is reset"),
         (lun(timeout=60, msgwait=120), "write `timeout: 60`"),
+        ({"own_watchdog": "/dev/watchdog1"}, "write `watchdog: /dev/watchdog1`"),
         ({"other_device": "/dev/sdx"}, "sbd is set up for /dev/sdx"),
     ],
 )
