@@ -23,6 +23,13 @@ from hadb_core.database import db_config
 pytestmark = pytest.mark.timed
 
 VIP, OTHER_VIP, VIP6 = "10.9.0.50", "10.9.0.51", "fd09::50"
+# As on a node, a VIP is the second address in its network.
+_NETWORK = """link set lo up
+link add eth0 type veth peer name eth1
+link set eth0 up
+link set eth1 up
+address add 10.9.0.11/24 dev eth0
+"""
 _CLONE_NEWNET = 0x40000000
 MARIADB = pytest.mark.parametrize("db", ["bookworm", "trixie"], indirect=True)
 
@@ -34,7 +41,7 @@ class Site:
         self.db, self._config = db, db.node.work / "etc/my.cnf"
         self.port = int(db_config.of_server(self._config.read_text())["port"])
         database = {"flavour": db.node.flavour, "binary": INSTANCE["binary"], "socket": INSTANCE["socket"]}
-        vips = {vip: [vip, "lo"] for vip in (VIP, OTHER_VIP, VIP6)}
+        vips = {vip: [vip, "eth0"] for vip in (VIP, OTHER_VIP, VIP6)}
         settings = {"database": {**database, "config_file": INSTANCE["config"]}, "vips": vips}
         (db.node.work / "etc/monitor.json").write_text(json.dumps(settings))
         for announcer in ("send_arp", "send_ua"):
@@ -48,7 +55,7 @@ class Site:
             config.writelines(f"{name} = {value}\n" for name, value in settings.items())
 
     def address(self, action: str, vip: str = VIP) -> None:
-        parameters = {"ip": vip, "cidr_netmask": "128" if ":" in vip else "32", "nic": "lo"}
+        parameters = {"ip": vip, "cidr_netmask": "64" if ":" in vip else "24", "nic": "eth0"}
         given = environment("address", parameters) | {"OCF_RESOURCE_INSTANCE": f"vip-{vip}"}
         script = f"mount -t sysfs sysfs /sys && exec /mnt/hadb/files/agents/address {action}"
         done = self.db.inside(["sh", "-c", script], given)
@@ -89,7 +96,7 @@ def _own_network() -> Iterator[None]:
     with open("/proc/thread-self/ns/net", "rb") as before:  # noqa: PTH123 - a namespace
         assert libc.unshare(_CLONE_NEWNET) == 0
         try:
-            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            subprocess.run(["ip", "-batch", "-"], input=_NETWORK, text=True, check=True)
             yield
         finally:
             assert libc.setns(before.fileno(), _CLONE_NEWNET) == 0
@@ -140,8 +147,12 @@ def test_they_wait_through_a_restart(site: Site, is_killed: bool) -> None:
         kill(server, signal.SIGKILL)
         wait_until(site.db.reported)
     assert site.db.does("stop") == SUCCESS
-    waiting = site.connect()
-    assert site.db.started() != server
+    holder, waiting = site.holder, site.connect()
+    waiting.settimeout(2)
+    with pytest.raises(TimeoutError):
+        waiting.recv(1)
+    waiting.settimeout(60)
+    assert site.db.started() != server and site.holder == holder
     assert is_greeted(waiting)
     assert site.warnings().count("port") == 0
 

@@ -33,13 +33,14 @@ def tcp(address: str) -> socket.socket:
 
 def is_local(address: str) -> bool:
     """Return whether this node has an address."""
-    # Not by bind: net.ipv4.ip_nonlocal_bind lets that succeed anywhere. A local address is its own source.
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
         try:
+            probe.bind((address, 0))
+            # With net.ipv4.ip_nonlocal_bind only this fails. No packet is sent.
             probe.connect((address, 9))
         except OSError:
             return False
-        return endpoint(probe)[0] == canonical(address)
+        return True
 
 
 def canonical(address: str) -> str:
