@@ -16,6 +16,7 @@ from hadb_core.storage import block_lun, sbd
 __virtualname__ = "sbd"
 
 _UNIT = "sbd.service"
+_CIBADMIN = Path("/usr/sbin/cibadmin")
 _STOP = 30  # s
 
 
@@ -83,7 +84,7 @@ def relied_on() -> bool:
 
         salt 'db*' sbd.relied_on
     """
-    if not Path("/usr/sbin/cibadmin").exists():
+    if not _CIBADMIN.exists():
         return False
     root, _ = cluster.last_cib(__salt__["cmd.run_all"])
     return any(one.get("type") in sbd.AGENTS for one in root.iterfind("configuration/resources//primitive"))

@@ -61,15 +61,18 @@ def with_addresses_in_the_group(root: ET.Element) -> ET.Element:
         group.insert(before_server, address)
     for section in (config.find("constraints"), config.find("tags/tag[@id='hadb']")):
         assert section is not None
-        for item in [item for item in section if item.get("id", "").startswith(("col-vip-", "ord-vip-"))]:
+        for item in [item for item in section if item.get("id", "").startswith(("col-vip-", "ord-"))]:
             section.remove(item)
     return root
 
 
 def with_mandatory_orders(root: ET.Element) -> ET.Element:
     """Make a CIB one in which a server is started anew whenever an address is, as hadb wrote it once, and return it."""
+    for section in (*root.iterfind("configuration/constraints"), *root.iterfind("configuration/tags/tag")):
+        section[:] = [item for item in section if not item.get("id", "").startswith("ord-stop-")]
     for order in root.iterfind("configuration/constraints/rsc_order"):
         order.set("kind", "Mandatory")
+        order.attrib.pop("symmetrical", None)
     for address in root.iterfind("configuration/resources/primitive"):
         meta = address.find("meta_attributes")
         if address.get("id", "").startswith("vip-") and meta is not None:

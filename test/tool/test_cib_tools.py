@@ -286,7 +286,7 @@ def test_an_address_takes_the_group_along_and_waits_for_nothing_but_its_place(bu
     owner, service = built.module.where(), list(wanted(built.document()).service())
     assert built.module.simulate(ban=owner, resource="vip-nova")["interrupted"] == service
     order = [item.get("then") for item in built.root().iterfind("configuration/constraints/rsc_order")]
-    assert order == ["db-server", "db-server"]
+    assert set(order) == {"db-server"}
 
 
 def test_another_set_of_agents_restarts_the_whole_group_and_is_refused_unless_allowed(built):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import json
 import os
+import shlex
 import signal
 import socket
 import subprocess
@@ -13,6 +14,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
+import measured
 import pymysql
 import pytest
 from agent_chroot import SUCCESS, alive, environment, kill, wait_until
@@ -47,6 +49,7 @@ class Site:
         for announcer in ("send_arp", "send_ua"):
             (db.run / "bin" / announcer).write_text("#!/bin/sh\n")
             (db.run / "bin" / announcer).chmod(0o755)
+        _measure(db)
         db.environment = {"HADB_CODE": "/mnt/_utils", "HADB_AGENT_HELPERS": "/run/bin"}
         self.configure(bind_address="*", max_connections=100)
 
@@ -88,6 +91,15 @@ class Site:
     def warnings(self) -> str:
         log = self.db.run / "logger"
         return log.read_text() if log.exists() else ""
+
+
+def _measure(db: Database) -> None:
+    """Where coverage is asked for, count what the agents start. A launch ends in another program, which saves nothing."""
+    if (python := measured.python()) != ["python3"]:
+        real = shlex.join(python).replace(" python3 ", " /usr/bin/python3 ")
+        script = f'#!/bin/sh\ncase $4 in hold | leave | stop) shift; exec {real} "$@" ;; esac\nexec /usr/bin/python3 "$@"\n'
+        (db.run / "bin/python3").write_text(script)
+        (db.run / "bin/python3").chmod(0o755)
 
 
 @contextmanager
