@@ -143,6 +143,8 @@ def _at_vips(vips: list[str], links: list[dict[str, Any]]) -> dict[str, str | No
     found = answering(vips)
     for link in links:
         held = [one["local"] for one in link.get("addr_info", ()) if one.get("local") in vips]
+        # The kernel never asks again for an address of its own, so that entry may name a rival that is long gone.
+        found |= dict.fromkeys(held)
         found |= packets.neighbours(link["ifname"], [one for one in held if ":" not in one])
     return found
 

@@ -45,6 +45,7 @@ class Site:
         database = {"flavour": db.node.flavour, "binary": INSTANCE["binary"], "socket": INSTANCE["socket"]}
         vips = {vip: [vip, "eth0"] for vip in (VIP, OTHER_VIP, VIP6)}
         settings = {"database": {**database, "config_file": INSTANCE["config"]}, "vips": vips}
+        settings["mount_point"] = "/dbmnt"
         (db.node.work / "etc/monitor.json").write_text(json.dumps(settings))
         for announcer in ("send_arp", "send_ua"):
             (db.run / "bin" / announcer).write_text("#!/bin/sh\n")
@@ -220,6 +221,15 @@ def test_waiting_ends_while_a_server_takes_too_long(site: Site) -> None:
         start.result()
     assert site.db.does("monitor", depth=10) == SUCCESS
     assert is_greeted(site.connect())
+
+
+def test_nobody_waits_on_a_node_that_is_about_to_be_fenced(site: Site) -> None:
+    server = site.serve()
+    (site.db.run / "hadb/agents/storage-given-up").touch()
+    kill(server, signal.SIGKILL)
+    wait_until(lambda: not alive(site.holder), 20)
+    with pytest.raises(ConnectionRefusedError):
+        site.connect()
 
 
 def test_nobody_is_left_waiting_where_the_vip_leaves(site: Site) -> None:

@@ -58,10 +58,10 @@ class Clients:
     def run(self) -> None:
         """Follow each server that runs on this node."""
         while True:
-            if server := self._node.server():
-                self._follow(server)
-            elif instance.holder():
+            if _clients_wait(self._node):
                 self._hand_over_waiting()
+            elif server := self._node.server():
+                self._follow(server)
             self._known = None
             time.sleep(_IDLE_INTERVAL)
 
@@ -87,7 +87,7 @@ class Clients:
         began, rounds = time.monotonic(), list(_ROUNDS)
         unsaved: frozenset[Connection] = frozenset()
         handed = unsaved
-        while server == self._node.server():
+        while server == self._node.server() and not _clients_wait(self._node):
             live = self._ours(netlink.connections(self._node.database["port"]))
             if rounds and time.monotonic() >= began + rounds[0]:
                 rounds.pop(0)
@@ -107,7 +107,7 @@ class Clients:
     def _hand_over_waiting(self) -> None:
         """Tell the peer who waits here for a server: should this node be lost, they would wait for ever."""
         handed: frozenset[Connection] = frozenset()
-        while instance.holder() and not self._node.server():
+        while _clients_wait(self._node):
             waiting = self._ours(netlink.connections(self._node.database["port"]))
             if waiting - handed and attributes.publish(directly, _NAME, packed(waiting), self._node.other):
                 handed = waiting
@@ -126,6 +126,11 @@ class Clients:
     def _ours(self, some: Iterable[Connection]) -> frozenset[Connection]:
         port = self._node.database["port"]
         return frozenset(one for one in some if one.vip in self._vips and one.port == port)
+
+
+def _clients_wait(node: Node) -> bool:
+    """Return whether the port is held without a server. One that was killed has left its socket behind."""
+    return bool(instance.holder()) and not (instance.server() and node.server())
 
 
 def packed(some: Collection[Connection]) -> str:

@@ -6,6 +6,7 @@ import contextlib
 import errno
 import fcntl
 import os
+import select
 import signal
 import socket
 import time
@@ -73,7 +74,7 @@ def _listeners(ours: Instance) -> list[socket.socket]:
 
 
 def _watch(ours: Instance, listeners: list[socket.socket]) -> None:
-    """Return when the node has neither VIP nor server, or clients have waited for too long."""
+    """Return when the node has neither VIP nor server, no server will come, or clients have waited for too long."""
     served_at = time.monotonic()
     needed_until = served_at + _FIRST_USE
     while True:
@@ -83,12 +84,22 @@ def _watch(ours: Instance, listeners: list[socket.socket]) -> None:
         if ours.is_served():
             served_at = now
         is_overdue = now - served_at > LONGEST_WAIT
-        if now > needed_until or (is_overdue and not has_server):
+        # A node that is fenced resets nobody, and its peer does not know the latest connections.
+        if now > needed_until or (not has_server and (is_overdue or ours.has_lost_its_volume())):
             return
         # A server in a long recovery has the listeners too, so closing them here would refuse nobody.
         if is_overdue:
             sockets.reset_waiting(listeners)
-        time.sleep(1 if served_at == now else 0.25)
+        _pause(1 if served_at == now else 0.25, has_server)
+
+
+def _pause(seconds: float, server: int) -> None:
+    """Wait for some time, but not beyond the end of the server, if there is one."""
+    if not server:
+        time.sleep(seconds)
+        return
+    with contextlib.suppress(ProcessLookupError), open(os.pidfd_open(server), "rb", buffering=0) as process:
+        select.select([process], [], [], seconds)
 
 
 def launch(argv: list[str]) -> NoReturn:

@@ -22,6 +22,7 @@ class Instance:
         settings = json.loads(_text(_SETTINGS))
         self._database = settings["database"]
         self.vips: list[str] = [address for address, _ in settings["vips"].values()]
+        self._mount_point: str = settings["mount_point"]
         self.socket: str = self._database["socket"]
         # hadb writes the option file, so each line is `name = value` in one spelling.
         lines = (line.partition("=") for line in _text(self._database["config_file"]).splitlines())
@@ -49,6 +50,12 @@ class Instance:
     def is_served(self) -> bool:
         """Return whether a server answers. Its Unix socket has its name only for that time."""
         return bool(server()) and os.path.exists(self.socket)
+
+    def has_lost_its_volume(self) -> bool:
+        """Return whether the LUNs were given up or the filesystem has failed. The node is then about to be fenced."""
+        mounts = (line.split() for line in _text("/proc/self/mounts").splitlines())
+        flags = {flag for mount in mounts if mount[1] == self._mount_point for flag in mount[3].split(",")}
+        return os.path.exists(f"{STATE}/storage-given-up") or bool(flags & {"ro", "emergency_ro", "shutdown"})
 
 
 def server() -> int:

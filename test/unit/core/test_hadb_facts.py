@@ -63,6 +63,17 @@ def test_the_node_with_a_vip_hears_a_rival_that_no_neighbours_entry_names(node, 
     assert node.facts._at_vips(["10.20.0.50"], links) == {"10.20.0.50": found}
 
 
+def test_the_node_with_a_vip_forgets_a_rival_that_has_gone(node, monkeypatch):
+    node.answers["ip -json neighbour"] = (
+        0,
+        json.dumps([{"dst": "10.20.0.50", "lladdr": "aa:bb", "state": ["STALE"]}]),
+    )
+    monkeypatch.setattr(node.facts.packets, "_arp", lambda *_: iter([]))
+    links = [{"ifname": "vec0", "addr_info": [{"local": "10.20.0.50"}]}]
+    assert node.facts._at_vips(["10.20.0.50"], links) == {"10.20.0.50": None}
+    assert node.facts._at_vips(["10.20.0.50"], []) == {"10.20.0.50": "aa:bb"}
+
+
 def test_the_kernel_gets_time_to_ask_and_no_more(node, monkeypatch):
     node.answers["ip -json neighbour"] = (0, json.dumps([{"dst": "::50", "state": ["INCOMPLETE"]}]))
     clock = iter(range(100))
