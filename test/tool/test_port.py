@@ -95,11 +95,11 @@ class Site:
 
 
 def _measure(db: Database) -> None:
-    """Where coverage is asked for, count what the agents start. A launch ends in another program, which saves nothing."""
+    """Where coverage is asked for, count what the agents start. A launch becomes another program, and saves nothing."""
     if (python := measured.python()) != ["python3"]:
         real = shlex.join(python).replace(" python3 ", " /usr/bin/python3 ")
-        script = f'#!/bin/sh\ncase $4 in hold | leave | stop) shift; exec {real} "$@" ;; esac\nexec /usr/bin/python3 "$@"\n'
-        (db.run / "bin/python3").write_text(script)
+        counted = f'case $4 in hold | leave | stop) shift; exec {real} "$@" ;; esac'
+        (db.run / "bin/python3").write_text(f'#!/bin/sh\n{counted}\nexec /usr/bin/python3 "$@"\n')
         (db.run / "bin/python3").chmod(0o755)
 
 
