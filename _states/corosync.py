@@ -111,14 +111,14 @@ def authkey_agreed(name: str, nodes: dict[str, str], bootstrap: str) -> dict[str
         }
 
     def plan() -> Plan:
-        found = _ask(nodes, "corosync.authkey_fingerprint")
+        found = remote.answers(__salt__, nodes, "corosync.authkey_fingerprint")
         return corosync_authkey.plan_agreement(found, bootstrap)
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             if step.do == "generate":
                 node = step.args["node"]
-                _ask({node: nodes[node]}, "corosync.authkey_generate")
+                remote.answers(__salt__, {node: nodes[node]}, "corosync.authkey_generate")
             else:
                 _copy_key(nodes, step.args["source"], step.args["target"])
 
@@ -151,12 +151,14 @@ def loaded(name: str, nodes: dict[str, str]) -> dict[str, Any]:
     """
 
     def plan() -> Plan:
-        return corosync_plan.plan_reload(_ask(nodes, "corosync.pending"))
+        return corosync_plan.plan_reload(remote.answers(__salt__, nodes, "corosync.pending"))
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             node = step.args["node"]
-            _ask({node: nodes[node]}, "corosync.reload" if step.do == "reload" else "qdevice.follow")
+            remote.answers(
+                __salt__, {node: nodes[node]}, "corosync.reload" if step.do == "reload" else "qdevice.follow"
+            )
 
     return converge(
         name, plan=plan, apply=apply, test=__opts__["test"], done="Corosync does what its file says"
@@ -187,29 +189,36 @@ def device_ready(
     third = {remote.DEVICE: minion}
 
     def plan() -> Plan:
-        found = _ask(
-            nodes, "qdevice.status", [cluster_name, device["address"], device.get("port", quorum.PORT)]
+        found = remote.answers(
+            __salt__,
+            nodes,
+            "qdevice.status",
+            [cluster_name, device["address"], device.get("port", quorum.PORT)],
         )
         if all(one["connected"] for one in found.values()):
             return Plan()
         lacking = __salt__["hadb_master.prepare"](third)["findings"] if minion else []
         if lacking and not all(one["ca"] for one in found.values()):
             raise HadbError("\n".join(lacking))
-        ca = _ask(third, "qdevice.authority")[remote.DEVICE] if minion and not lacking else None
+        ca = (
+            remote.answers(__salt__, third, "qdevice.authority")[remote.DEVICE]
+            if minion and not lacking
+            else None
+        )
         return quorum.plan(device, found, ca)
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             if step.do == "serve":
                 saltenv = __salt__["hadb.this_run"]().get("saltenv", "base")
-                _ask(third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=True)
+                remote.answers(__salt__, third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=True)
                 continue
             node = {step.args["node"]: nodes[step.args["node"]]}
-            if not (ca := _ask(third, "qdevice.authority")[remote.DEVICE]):
+            if not (ca := remote.answers(__salt__, third, "qdevice.authority")[remote.DEVICE]):
                 raise Refused(f"corosync-qnetd on {minion} has no CA", "there: `corosync-qnetd-certutil -i`")
-            (asked,) = _ask(node, "qdevice.request", [cluster_name, ca]).values()
-            (signed,) = _ask(third, "qdevice.sign", [cluster_name, asked]).values()
-            _ask(node, "qdevice.accept", [signed])
+            (asked,) = remote.answers(__salt__, node, "qdevice.request", [cluster_name, ca]).values()
+            (signed,) = remote.answers(__salt__, third, "qdevice.sign", [cluster_name, asked]).values()
+            remote.answers(__salt__, node, "qdevice.accept", [signed])
         if silent := [step.path for step in plan().steps if step.do == "serve"]:
             raise Refused(
                 f"{silent[0]} runs, but the nodes cannot reach it at {device['address']}",
@@ -222,21 +231,6 @@ def device_ready(
 
 
 def _copy_key(nodes: dict[str, str], source: str, target: str) -> None:
-    recipient = _ask({target: nodes[target]}, "corosync.minion_public_key")[target]
-    sealed = _ask({source: nodes[source]}, "corosync.authkey_export", [recipient])[source]
-    _ask({target: nodes[target]}, "corosync.authkey_import", [sealed])
-
-
-def _ask(
-    nodes: dict[str, str], function: str, arguments: list[Any] | None = None, **named: Any
-) -> dict[str, Any]:
-    """Call a function on the minions of ``nodes`` and return node -> answer; a missing answer raises."""
-    if "hadb_master.ask" not in __salt__:
-        raise Refused(
-            "this state runs on the master",
-            "call it from an orchestration: salt-run state.orchestrate hadb.orch",
-        )
-    answered = __salt__["hadb_master.ask"](function, arguments or [], named or None, nodes=nodes)
-    if answered["failed"]:
-        raise HadbError(f"{function} failed on {remote.told(answered['failed'])}")
-    return dict(answered["found"])
+    recipient = remote.answers(__salt__, {target: nodes[target]}, "corosync.minion_public_key")[target]
+    sealed = remote.answers(__salt__, {source: nodes[source]}, "corosync.authkey_export", [recipient])[source]
+    remote.answers(__salt__, {target: nodes[target]}, "corosync.authkey_import", [sealed])

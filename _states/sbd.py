@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from hadb_core.errors import HadbError
 from hadb_core.orch import remote
 from hadb_core.outcome import converge
 from hadb_core.plan import Plan
@@ -65,22 +64,24 @@ def agreed(name: str, nodes: dict[str, str]) -> dict[str, Any]:
 
     def plan() -> Plan:
         document = __salt__["hadb.document"]()
-        return sbd_plan.of_pair(sbd.wanted(document), _ask(nodes, "sbd.status", document))
+        return sbd_plan.of_pair(
+            sbd.wanted(document), remote.answers(__salt__, nodes, "sbd.status", [document])
+        )
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             node = {step.args["node"]: nodes[step.args["node"]]}
             if step.do == "disarm":
-                _ask(node, "sbd.disarm")
-                _ask(node, "state.sls", "hadb.storage.multipath", queue=True, **__salt__["hadb.this_run"]())
+                remote.answers(__salt__, node, "sbd.disarm")
+                remote.answers(
+                    __salt__,
+                    node,
+                    "state.sls",
+                    ["hadb.storage.multipath"],
+                    queue=True,
+                    **__salt__["hadb.this_run"](),
+                )
             else:
-                _ask(node, f"sbd.{step.do}", __salt__["hadb.document"]())
+                remote.answers(__salt__, node, f"sbd.{step.do}", [__salt__["hadb.document"]()])
 
     return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="SBD is as the pillar says")
-
-
-def _ask(nodes: dict[str, str], function: str, *arguments: Any, **named: Any) -> dict[str, Any]:
-    answered = __salt__["hadb_master.ask"](function, arguments, named or None, nodes=nodes)
-    if answered["failed"]:
-        raise HadbError(f"{function} failed on {remote.told(answered['failed'])}")
-    return dict(answered["found"])

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import no_answer
 
 # What the quorum device is called where it is asked like a node.
@@ -134,3 +135,26 @@ def _reason(text: Any) -> str:
     if ours:
         return said.partition(": ")[2] or said
     return said.splitlines()[-1].strip() if said else "it gave no reason"
+
+
+def answers(
+    functions: Mapping[str, Any],
+    nodes: Mapping[str, str],
+    function: str,
+    arguments: list[Any] | None = None,
+    **named: Any,
+) -> dict[str, Any]:
+    """Call a function on the minions of ``nodes`` and return node -> answer; a missing answer raises.
+
+    functions
+        ``__salt__`` of the calling state module.
+    """
+    if "hadb_master.ask" not in functions:
+        raise Refused(
+            "this state runs on the master",
+            "call it from an orchestration: salt-run state.orchestrate hadb.orch",
+        )
+    answered = functions["hadb_master.ask"](function, arguments or [], named or None, nodes=nodes)
+    if answered["failed"]:
+        raise HadbError(f"{function} failed on {told(answered['failed'])}")
+    return dict(answered["found"])
