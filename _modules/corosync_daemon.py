@@ -204,7 +204,10 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
     here = socket.gethostname()
     peer = next(name for name in document["nodes"] if name != here)
     names = corosync_ready.interfaces(interfaces.heartbeat(document, here))
-    return list(corosync_ready.unfit(membership, __salt__["corosync.pending"](), names, peer))
+    return [
+        one.returned()
+        for one in corosync_ready.unfit(membership, __salt__["corosync.pending"](), names, peer)
+    ]
 
 
 def saved() -> dict[str, str | None]:

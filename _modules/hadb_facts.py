@@ -21,7 +21,7 @@ from hadb_core.database import db_tls
 from hadb_core.effects import attributes
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
-from hadb_core.findings import Finding
+from hadb_core.findings import Finding, finding
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
@@ -275,7 +275,7 @@ def _unfit(settings: Settings) -> list[dict[str, Any]]:
         try:
             found += __salt__[f"{name}.unfit"](settings)
         except Exception as error:  # one question that fails must not hide the answers to the others
-            found.append({"found": f"{name}.unfit cannot tell: {error}", "remedy": "", "warning": True})
+            found.append(finding("check-failed", f"{name}.unfit cannot tell: {error}", "").returned())
     if all(one.get("warning") for one in found):
         found += [one.returned() for one in _own_word(settings)]
     return found

@@ -446,7 +446,7 @@ def access(address: str) -> dict[str, Any]:
     address
         The address of the *other* node's BMC.
 
-    ``{"power": "on" | "off" | "unknown", "faults": [{"found": ..., "remedy": ..., "warning": False}]}``. A fault with
+    ``{"power": "on" | "off" | "unknown", "faults": [{"code": ..., "found": ..., "remedy": ..., "warning": False}]}``. A fault with
     ``warning`` does not prevent fencing. One with ``"for": node`` is about what that node could not do.
 
     CLI Example:
@@ -473,7 +473,11 @@ def access(address: str) -> dict[str, Any]:
         "other_guid": (_identity(bmcs[here]) or {}).get("guid") if own else None,
         "local": local_address(),
     }
-    return {"power": login["power"] or "unknown", "faults": ipmi_access.faults(here, peer, bmcs, found)}
+    faults = [
+        one.returned() | ({"for": one.node} if one.node else {})
+        for one in ipmi_access.faults(here, peer, bmcs, found)
+    ]
+    return {"power": login["power"] or "unknown", "faults": faults}
 
 
 def _identity(address: str) -> dict[str, Any] | None:

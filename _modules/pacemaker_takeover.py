@@ -11,6 +11,7 @@ from typing import Any
 
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
+from hadb_core.findings import Finding, finding
 from hadb_core.pacemaker import cib_agents, cib_change, cib_devices, cib_merge, cib_plan
 from hadb_core.pillar import document as documents
 from hadb_core.process import run, without
@@ -97,10 +98,10 @@ def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
     # What the node tells of itself, the other functions find out more exactly.
     found = forecast.of_pacemaker(__salt__["cmd.run_all"], state, me, GROUP)
     reasons = found["obstacles"] if found["active"] not in ("", me) else []
-    return [*reasons, *_missing_agents(), *_unsaved()]
+    return [*reasons, *(one.returned() for one in (*_missing_agents(), *_unsaved()))]
 
 
-def _missing_agents() -> list[dict[str, Any]]:
+def _missing_agents() -> list[Finding]:
     named = cib_agents.named(_cib())
     families = sorted({family for family, _ in named})
     asked = {
@@ -110,14 +111,10 @@ def _missing_agents() -> list[dict[str, Any]]:
     have = {family: cib_agents.agents(told.out) if told.code == 0 else [] for family, told in asked.items()}
     missing = sorted(f"{family}:{name}" for family, name in named if name not in have[family])
     remedy = "`salt NODE state.apply hadb` installs them"
-    return (
-        [{"found": f"agents are missing: {', '.join(missing)}", "remedy": remedy, "warning": False}]
-        if missing
-        else []
-    )
+    return [finding("agent-missing", f"agents are missing: {', '.join(missing)}", remedy)] if missing else []
 
 
-def _unsaved() -> list[dict[str, Any]]:
+def _unsaved() -> list[Finding]:
     """Return a warning when this node does not save its configuration: it stops that for good after one failure, as with a full disk."""
     for look in range(_LOOKS):
         live, saved = cib_merge.version(_cib())[:2], _saved_version()
@@ -127,7 +124,7 @@ def _unsaved() -> list[dict[str, Any]]:
             time.sleep(_PAUSE)
     found = f"the saved cluster configuration is older ({saved[1]}) than the live one ({live[1]}): Pacemaker does not save it any more"
     remedy = "free space in /var, then `kill -PIPE $(pidof pacemaker-based); cibadmin --bump` there"
-    return [{"found": found, "remedy": remedy, "warning": True}]
+    return [finding("cib-unsaved", found, remedy)]
 
 
 def _saved_version() -> tuple[int, int]:
@@ -160,7 +157,7 @@ def device_faults(node: str) -> list[dict[str, Any]]:
 
         salt db1 pacemaker.device_faults db2
     """
-    found: list[dict[str, Any]] = []
+    found: list[Finding] = []
     for name, device in cib_devices.others(__salt__["hadb.document"](), node).items():
         path, agent = f"hadb:nodes:{node}:fencing:{name}", device["agent"]
         told = _run([agent, "-o", "metadata"])
@@ -175,4 +172,4 @@ def device_faults(node: str) -> list[dict[str, Any]]:
         asked = _run([agent], stdin=question, answers=range(256), hide=secrets.values())
         said = without(f"{asked.out}\n{asked.err}", secrets.values())
         found += cib_devices.answer(path, node, asked.code, said)
-    return found
+    return [one.returned() for one in found]

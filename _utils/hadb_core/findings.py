@@ -24,7 +24,8 @@ _WARNINGS = {
     *("vip-conflict", "vip-unreachable", "gateway-lost", "certificate-expiring", "certificate-expired"),
     # The next failover.
     *("monitor-stopped", "rule-missing", "pinned", "quorum-device", "server-newer", "time-zone"),
-    *("sbd-stopped", "one-fencing-level"),
+    *("sbd-stopped", "one-fencing-level", "bmc-password-changing", "bmc-address"),
+    *("link-down", "corosync-restart-due", "cib-unsaved", "check-failed"),
     # Storage.
     *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
     # Backups.

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from hadb_core.corosync.corosync_plan import RESTART
+from hadb_core.findings import Finding, finding
 
 
 def interfaces(heartbeat: Mapping[str, Any]) -> list[str]:
@@ -19,8 +20,8 @@ def interfaces(heartbeat: Mapping[str, Any]) -> list[str]:
 
 def unfit(
     membership: Mapping[str, Any], pending: Mapping[str, Any], names: list[str], peer: str
-) -> Iterator[dict[str, Any]]:
-    """Yield what is wrong, as ``{"found", "remedy", "warning"}``; all of it still leaves the cluster working.
+) -> Iterator[Finding]:
+    """Yield what is wrong; all of it still leaves the cluster working.
 
     membership, pending
         What ``corosync.membership`` and ``corosync.pending`` returned. A Corosync that does not run, and a peer that is
@@ -35,14 +36,14 @@ def unfit(
     for link in down:
         name = names[link["id"]] if link["id"] < len(names) else "unknown interface"
         left = len(links) - len(down)
-        yield {
-            "found": f"heartbeat link {link['id']} ({name}, {link['addr']}) has no connection to {peer}; {left} of {len(links)} links left",
-            "remedy": f"check the cable of {name} on both nodes, then `ip link show {name}`",
-            "warning": True,
-        }
+        yield finding(
+            "link-down",
+            f"heartbeat link {link['id']} ({name}, {link['addr']}) has no connection to {peer}; {left} of {len(links)} links left",
+            f"check the cable of {name} on both nodes, then `ip link show {name}`",
+        )
     if pending["impact"] == RESTART:
-        yield {
-            "found": f"Corosync needs a restart on both nodes for {', '.join(pending['changes'])}; a node that restarts alone may not find {peer}",
-            "remedy": "in a maintenance window run `crm cluster stop` on both nodes, then `crm cluster start`; or take the change back",
-            "warning": True,
-        }
+        yield finding(
+            "corosync-restart-due",
+            f"Corosync needs a restart on both nodes for {', '.join(pending['changes'])}; a node that restarts alone may not find {peer}",
+            "in a maintenance window run `crm cluster stop` on both nodes, then `crm cluster start`; or take the change back",
+        )

@@ -7,14 +7,13 @@ from typing import Any
 
 from hadb_core.fencing import ipmi_answers, ipmi_passwords
 from hadb_core.fencing.ipmi_refusal import PASSWORD
+from hadb_core.findings import Finding, finding
 
-Fault = dict[str, Any]
 
+def faults(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> list[Finding]:
+    """Return every reason why ``here`` could not fence ``peer``.
 
-def faults(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> list[Fault]:
-    """Return every reason why ``here`` could not fence ``peer``, as ``{"found", "remedy", "warning"}``.
-
-    ``for`` is added where it is ``peer`` that could not fence ``here``.
+    A finding names ``peer`` where it is that node which could not fence ``here``.
 
     here, peer
         The node that asked, and the one that it would fence.
@@ -37,10 +36,10 @@ def faults(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, An
             The address that this machine's own BMC says it has, None where it cannot be asked.
     """
     given = (_login, _password_change, _power, _own, _local)
-    return [{"warning": False, **fault} for one in given for fault in one(here, peer, bmcs, found)]
+    return [fault for one in given for fault in one(here, peer, bmcs, found)]
 
 
-def _login(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+def _login(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Finding]:
     login = found["login"]
     if login["power"]:
         return
@@ -50,17 +49,17 @@ def _login(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, An
     elif login["cause"] == PASSWORD and found["accepted"]:
         reason = f"{reason} than {ipmi_passwords.DIRECTORY}/{bmcs[peer]} on {here}; the pillar's is right"
         remedy = f"`salt {here} state.apply hadb.fencing`"
-    yield {"found": f"BMC {bmcs[peer]} of {peer}: {reason}", "remedy": remedy}
+    yield finding("bmc-login", f"BMC {bmcs[peer]} of {peer}: {reason}", remedy)
 
 
 def _password_change(
     _here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]
-) -> Iterator[Fault]:
+) -> Iterator[Finding]:
     if found["login"]["power"] and found["file"] == ipmi_passwords.NEXT:
         text = (
             f"the password change of BMC {bmcs[peer]} is not finished: the pillar still has the old password"
         )
-        yield {"found": text, "remedy": _take_over(peer), "warning": True}
+        yield finding("bmc-password-changing", text, _take_over(peer))
 
 
 def _take_over(peer: str) -> str:
@@ -68,34 +67,37 @@ def _take_over(peer: str) -> str:
     return f"make `{path}:new_password` the `{path}:password`, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`"
 
 
-def _power(_here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+def _power(_here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Finding]:
     if found["login"]["power"] == "off" and found["running"]:
-        yield {
-            "found": f"BMC {bmcs[peer]} says that its machine is off, but {peer} is running: it is another machine's BMC",
-            "remedy": f"correct `hadb:nodes:{peer}:bmc:address`; until then fencing {peer} would prove nothing",
-        }
+        yield finding(
+            "bmc-of-another",
+            f"BMC {bmcs[peer]} says that its machine is off, but {peer} is running: it is another machine's BMC",
+            f"correct `hadb:nodes:{peer}:bmc:address`; until then fencing {peer} would prove nothing",
+        )
 
 
-def _own(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+def _own(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Finding]:
     """Whole series of machines have one UUID: it counts only where the other BMC has another."""
     identity, other = found["identity"], found["other_guid"]
     by_uuid = identity and identity["is_own"] == ipmi_answers.SAME and other not in (None, identity["guid"])
     if by_uuid or found["local"] == bmcs[peer]:
-        yield {
-            "found": f"{bmcs[peer]} is the BMC of {here} itself, not of {peer}: fencing {peer} would power {here} off",
-            "remedy": f"exchange `hadb:nodes:{here}:bmc:address` and `hadb:nodes:{peer}:bmc:address`, or the BMCs' cables",
-        }
+        yield finding(
+            "bmc-of-another",
+            f"{bmcs[peer]} is the BMC of {here} itself, not of {peer}: fencing {peer} would power {here} off",
+            f"exchange `hadb:nodes:{here}:bmc:address` and `hadb:nodes:{peer}:bmc:address`, or the BMCs' cables",
+        )
 
 
-def _local(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Fault]:
+def _local(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> Iterator[Finding]:
     """An address may be translated on the way, so another one is only worth a look."""
     if found["local"] not in (None, "0.0.0.0", bmcs[here], bmcs[peer]):  # noqa: S104
-        yield {
-            "found": f"the BMC of {here} says that its address is {found['local']}, the pillar has {bmcs[here]}",
-            "remedy": f"make sure that {bmcs[here]} leads to {here} and to no other machine, or correct `hadb:nodes:{here}:bmc:address`",
-            "for": peer,
-            "warning": True,
-        }
+        yield Finding(
+            peer,
+            "bmc-address",
+            "",
+            f"the BMC of {here} says that its address is {found['local']}, the pillar has {bmcs[here]}",
+            f"make sure that {bmcs[here]} leads to {here} and to no other machine, or correct `hadb:nodes:{here}:bmc:address`",
+        )
 
 
 def speaks_redfish(fencing: Mapping[str, Any]) -> bool:

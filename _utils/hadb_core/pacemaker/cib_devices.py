@@ -6,6 +6,7 @@ import difflib
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from hadb_core.findings import Finding, finding
 from hadb_core.pacemaker.cib_primitive import text
 
 # hadb.fencing keeps a file there for each BMC's password, by its address, and for each secret of these devices.
@@ -16,7 +17,6 @@ _TARGET = ("port", "plug")
 _OFF = 2
 
 Document = Mapping[str, Any]
-Fault = dict[str, Any]
 
 
 def others(document: Document, node: str) -> Mapping[str, Any]:
@@ -54,7 +54,7 @@ def question(node: str, device: Mapping[str, Any], known: Collection[str], secre
     return "".join(f"{key}={value}\n" for key, value in lines.items())
 
 
-def faults(path: str, device: Mapping[str, Any], known: Collection[str]) -> list[Fault]:
+def faults(path: str, device: Mapping[str, Any], known: Collection[str]) -> list[Finding]:
     """Return which parameters the agent does not have, which it would ignore, and which secrets it would take openly only.
 
     path
@@ -78,7 +78,7 @@ def faults(path: str, device: Mapping[str, Any], known: Collection[str]) -> list
     return found
 
 
-def answer(path: str, node: str, code: int, said: str) -> list[Fault]:
+def answer(path: str, node: str, code: int, said: str) -> list[Finding]:
     """Return what is wrong with a device by what its agent answered to :func:`question`.
 
     code
@@ -100,5 +100,5 @@ def _options(device: Mapping[str, Any]) -> dict[str, str]:
     return {key: text(value) for key, value in device.get("options", {}).items()}
 
 
-def _fault(found: str, remedy: str) -> Fault:
-    return {"found": found, "remedy": remedy, "warning": False}
+def _fault(found: str, remedy: str) -> Finding:
+    return finding("fence-device", found, remedy)

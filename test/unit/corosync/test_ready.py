@@ -32,6 +32,7 @@ def test_a_link_that_is_down_is_named_by_its_interface(monkeypatch: pytest.Monke
     assert ask(monkeypatch, member(UP, DOWN)) == snapshot(
         [
             {
+                "code": "link-down",
                 "found": "heartbeat link 1 (vec2, 172.16.2.1) has no connection to db2; 1 of 2 links left",
                 "remedy": "check the cable of vec2 on both nodes, then `ip link show vec2`",
                 "warning": True,
@@ -50,6 +51,7 @@ def test_a_change_that_needs_a_restart_is_told_before_a_node_restarts_alone(
     assert ask(monkeypatch, member(UP), change) == snapshot(
         [
             {
+                "code": "corosync-restart-due",
                 "found": "Corosync needs a restart on both nodes for totem.interface[0].mcastport; a node that restarts alone may not find db2",
                 "remedy": "in a maintenance window run `crm cluster stop` on both nodes, then `crm cluster start`; or take the change back",
                 "warning": True,

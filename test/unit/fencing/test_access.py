@@ -79,6 +79,7 @@ def test_exchanged_addresses_are_found_by_the_identity_of_the_machines(
     assert pair.ask(monkeypatch)["faults"] == snapshot(
         [
             {
+                "code": "bmc-of-another",
                 "warning": False,
                 "found": "10.20.0.102 is the BMC of db1 itself, not of db2: fencing db2 would power db1 off",
                 "remedy": "exchange `hadb:nodes:db1:bmc:address` and `hadb:nodes:db2:bmc:address`, or the BMCs' cables",
@@ -113,6 +114,7 @@ def test_a_bmc_that_is_off_while_its_node_runs_is_another_machines(
             "power": "off",
             "faults": [
                 {
+                    "code": "bmc-of-another",
                     "warning": False,
                     "found": "BMC 10.20.0.102 says that its machine is off, but db2 is running: it is another machine's BMC",
                     "remedy": "correct `hadb:nodes:db2:bmc:address`; until then fencing db2 would prove nothing",
@@ -131,6 +133,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
     assert pair.ask(monkeypatch)["faults"] == snapshot(
         [
             {
+                "code": "bmc-address",
                 "for": "db2",
                 "warning": True,
                 "found": "the BMC of db1 says that its address is 10.20.0.77, the pillar has 10.20.0.101",
@@ -149,6 +152,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
             snapshot(
                 [
                     {
+                        "code": "bmc-login",
                         "warning": False,
                         "found": "BMC 10.20.0.102 of db2: the BMC knows another password: the pillar's new_password",
                         "remedy": "make `hadb:nodes:db2:bmc:new_password` the `hadb:nodes:db2:bmc:password`, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
@@ -162,6 +166,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
             snapshot(
                 [
                     {
+                        "code": "bmc-login",
                         "warning": False,
                         "found": "BMC 10.20.0.102 of db2: the BMC knows another password than /etc/hadb/bmc/10.20.0.102 on db1; the pillar's is right",
                         "remedy": "`salt db1 state.apply hadb.fencing`",
@@ -175,6 +180,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
             snapshot(
                 [
                     {
+                        "code": "bmc-login",
                         "warning": False,
                         "found": "BMC 10.20.0.102 of db2: the BMC knows another password",
                         "remedy": "set `hadb:nodes:db2:bmc:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
@@ -188,6 +194,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
             snapshot(
                 [
                     {
+                        "code": "bmc-login",
                         "warning": False,
                         "found": "BMC 10.20.0.102 of db2: the BMC knows another password",
                         "remedy": "set `hadb:nodes:db2:bmc:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
@@ -215,6 +222,7 @@ def test_a_password_change_that_is_not_finished_is_a_warning(
             "power": "on",
             "faults": [
                 {
+                    "code": "bmc-password-changing",
                     "warning": True,
                     "found": "the password change of BMC 10.20.0.102 is not finished: the pillar still has the old password",
                     "remedy": "make `hadb:nodes:db2:bmc:new_password` the `hadb:nodes:db2:bmc:password`, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",

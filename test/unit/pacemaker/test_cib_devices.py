@@ -116,7 +116,7 @@ def test_two_nodes_that_have_lost_each_other_do_not_switch_each_other_off() -> N
     ],
 )
 def test_parameters_are_held_against_the_agents_own(device: dict[str, Any], said: list[str]) -> None:
-    assert [f"{one['found']}: {one['remedy']}" for one in cib_devices.faults("P", device, KNOWN)] == said
+    assert [f"{one.found}: {one.remedy}" for one in cib_devices.faults("P", device, KNOWN)] == said
 
 
 @pytest.mark.parametrize(

@@ -87,7 +87,8 @@ def refused_by_bmc(accepted: str) -> list[str]:
     silent = {"identity": None, "other_guid": None, "local": None, "running": True, "file": "other"}
     bmcs = {"db1": "10.20.0.101", "db2": "10.20.0.102"}
     found = whole()
-    found["db2"]["bmc"] = {"power": "unknown", "faults": ipmi_access.faults("db2", "db1", bmcs, {"login": login, "accepted": accepted, **silent})}
+    faults = ipmi_access.faults("db2", "db1", bmcs, {"login": login, "accepted": accepted, **silent})
+    found["db2"]["bmc"] = {"power": "unknown", "faults": [one.returned() for one in faults]}
     return proof("fencing", found)
 
 
