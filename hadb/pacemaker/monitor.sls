@@ -27,6 +27,7 @@
     "ours": ours | sort,
     "failover_after": hadb.storage.get("failover_after", 0),
     "sbd": hadb.fencing.sbd is defined,
+    "agents": hadb.pacemaker.agents,
   } %}
 include:
   - hadb.package

@@ -82,6 +82,8 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         build(lab)
     assert _processes(lab) == running, "something was restarted on the way back"
     assert not [place for place in _settings(lab) if released.SINCE_1_0.search(place)]
+    holder = lab.ask(stage.active, "pgrep -x hadb-port", check=False).stdout
+    assert not holder, "the next server would find its port taken"
     if not before_1_0:
         stage.wait_told("OK: ")
 

@@ -41,8 +41,8 @@ class Database:
 
     def inside(self, argv: list[str], env: dict[str, str]) -> subprocess.CompletedProcess[str]:
         env = (
-            self.environment
-            | env
+            env
+            | self.environment
             | {
                 "PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                 "HADB_LIB": "/mnt/hadb/files/agents",

@@ -188,6 +188,27 @@ def test_a_running_server_gets_a_holder_and_a_killed_holder_is_replaced(site: Si
     assert is_greeted(waiting)
 
 
+@pytest.mark.parametrize("change", ["another release", "stock agents"])
+def test_the_port_is_free_for_an_agent_that_knows_no_holder(site: Site, change: str) -> None:
+    agent, settings = site.db.run / "ocf/resource.d/hadb/server", site.db.node.work / "etc/monitor.json"
+    agent.parent.mkdir(parents=True)
+    agent.write_text("of today")
+    site.db.environment["OCF_ROOT"] = "/run/ocf"
+    site.serve()
+    assert alive(holder := site.holder)
+    if change == "another release":
+        agent.write_text("of 1.0.0")
+    else:
+        settings.write_text(json.dumps(json.loads(settings.read_text()) | {"agents": "stock"}))
+    wait_until(lambda: not alive(holder))
+    if change == "stock agents":
+        assert site.db.does("monitor", depth=10) == SUCCESS and not site.holder
+    assert is_greeted(site.connect())
+    assert site.db.does("stop") == SUCCESS
+    with pytest.raises(ConnectionRefusedError):
+        site.connect()
+
+
 def test_a_server_with_another_port_does_not_get_the_old_one(site: Site) -> None:
     site.address("start")
     waiting = site.connect()

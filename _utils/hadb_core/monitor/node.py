@@ -31,6 +31,8 @@ class Node:
         By VIP: the hosts that the pillar names.
     sbd
         Whether the pillar has SBD.
+    agents
+        ``hadb`` or ``stock``.
     """
 
     nodes: list[str]
@@ -44,6 +46,7 @@ class Node:
     failover_after: int
     witnesses: dict[str, list[str]] = field(default_factory=dict)
     sbd: bool = False
+    agents: str = "hadb"
     name: str = field(default_factory=socket.gethostname)
 
     def __post_init__(self) -> None:

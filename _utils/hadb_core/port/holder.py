@@ -77,7 +77,8 @@ def _watch(ours: Instance, listeners: list[socket.socket]) -> None:
     """Return when the node has neither VIP nor server, no server will come, or clients have waited for too long."""
     served_at = time.monotonic()
     needed_until = served_at + _FIRST_USE
-    while True:
+    # The agent of another release might find the port taken. One that knows holders starts the next with its monitor.
+    while not ours.is_outdated():
         now, has_server = time.monotonic(), instance.server()
         if has_server or any(map(sockets.is_local, ours.vips)):
             needed_until = now

@@ -13,13 +13,16 @@ HOLDER_FILE = f"{STATE}/port.holder"
 HOLDER_NAME = "hadb-port"
 _SERVER_FILE = f"{STATE}/db-server.pid"
 _SETTINGS = os.environ.get("HADB_SETTINGS", "/etc/hadb/monitor.json")
+_AGENT = f"{os.environ.get('OCF_ROOT', '/usr/lib/ocf')}/resource.d/hadb/server"
 
 
 class Instance:
     """What the monitor's settings and the server's option file say."""
 
     def __init__(self) -> None:
+        self._installed = _installed()
         settings = json.loads(_text(_SETTINGS))
+        self._has_stock_agents = settings.get("agents") == "stock"
         self._database = settings["database"]
         self.vips: list[str] = [address for address, _ in settings["vips"].values()]
         self._mount_point: str = settings["mount_point"]
@@ -39,13 +42,17 @@ class Instance:
         return [(address, port) for port in (self.port, self.extra_port) if port for address in addresses]
 
     def takes_sockets(self) -> bool:
-        """Return whether the server knows socket activation: MariaDB since 10.6, where it is built with systemd."""
-        if self._database["flavour"] != "mariadb":
+        """Return whether the next server is given sockets: MariaDB since 10.6, with systemd, by hadb's agent."""
+        if self._database["flavour"] != "mariadb" or self._has_stock_agents:
             return False
         binary = self._database["binary"]
         program = binary if os.path.exists(binary) else f"{binary.removesuffix('mysqld')}mariadbd"
         with open(program, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:
             return content.find(b"sd_listen_fds") >= 0
+
+    def is_outdated(self) -> bool:
+        """Return whether the settings or the server's agent have been replaced since they were read."""
+        return _installed() != self._installed
 
     def is_served(self) -> bool:
         """Return whether a server answers. Its Unix socket has its name only for that time."""
@@ -67,6 +74,10 @@ def holder() -> int:
     """Return the process that holds the port, 0 where there is none."""
     pid, name = _process(HOLDER_FILE)
     return pid if name == HOLDER_NAME else 0
+
+
+def _installed() -> list[int]:
+    return [os.stat(path).st_mtime_ns for path in (_SETTINGS, _AGENT) if os.path.exists(path)]
 
 
 def _process(file: str) -> tuple[int, str]:
