@@ -5,21 +5,28 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from functools import partial
 
 import pytest
 
 from scenario import results
+from scenario.client.api_user import USERS
 from scenario.client.api_users import Users
 from scenario.faults.faults import PIDS, POLL
+from scenario.faults.faults_upgrade import upgrade_from
+from scenario.formula import pillars
 from scenario.lab import Lab
 from scenario.scenario import FAILOVER
 from scenario.session import Session
-from scenario.stage import clean_up, wait_whole
+from scenario.stage import clean_up, forget, wait_whole
 from scenario.wait import until
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(91)]
 
 _SWITCHOVERS = 10
+_CONFIG = "/etc/hadb/my.cnf"
+# Seconds after which Nova gives a list up, and answers without its servers.
+_NOVA_WAITS = 60
 # The server is suspended for 12 s as soon as the VIP has left, which is when its stop begins.
 _SLOW_STOP = """systemd-run --quiet --collect sh -c 'while ip -o address | grep -q " {vip}/"; do sleep 0.05; done
 until [ ! -e {socket} ]; do sleep 0.02; done; kill -STOP {pids}; sleep 12; kill -CONT {pids}'"""
@@ -37,12 +44,10 @@ def pair(session: Session) -> Lab:
 
 @pytest.fixture(scope="module")
 def users(pair: Lab) -> Iterator[Users]:
-    started = Users(pair, results.BUILD / "nova-api", pair.vip["address"])
-    try:
-        started.start()
-        yield started
-    finally:
-        started.stop()
+    of_nova = Users(pair, results.BUILD / "nova-api", pair.vip["address"])
+    of_nova.make_schema()
+    with of_nova.working():
+        yield of_nova
 
 
 def _failures(lab: Lab, users: Users, say: Say, name: str, act: Callable[[str], object]) -> list[dict]:
@@ -64,10 +69,10 @@ def _switch_over(lab: Lab) -> None:
 
 
 def test_switchovers_fail_no_request(pair: Lab, users: Users, say: Say) -> None:
-    rounds = [
-        _failures(pair, users, say, "switchover", lambda _: _switch_over(pair)) for _ in range(_SWITCHOVERS)
-    ]
-    assert sum(map(bool, rounds)) <= 1 and max(map(len, rounds)) <= 2, rounds
+    failed = []
+    for _ in range(_SWITCHOVERS):
+        failed.append(len(_failures(pair, users, say, "switchover", lambda _: _switch_over(pair))))
+        assert sum(map(bool, failed)) <= 1 and max(failed) <= 2, failed
 
 
 def test_nor_does_a_server_that_is_slow_to_stop(pair: Lab, users: Users, say: Say) -> None:
@@ -87,6 +92,43 @@ def test_nor_does_a_restart_on_the_same_node(pair: Lab, users: Users, say: Say) 
         pair.ask(active, "crm_resource --restart --resource db-server", timeout=FAILOVER)
 
     assert len(_failures(pair, users, say, "restart", act)) <= 2
+
+
+def test_nor_does_a_setting_that_needs_a_restart(pair: Lab, users: Users, say: Say) -> None:
+    def act(active: str) -> None:
+        pair.runner("pending", "apply=True")
+        in_force = pair.ask(pair.peer(active), "mariadb --skip-column-names -e 'SELECT @@back_log'")
+        assert in_force.stdout.strip() == "777"
+
+    with pillars.saying(pair, {"hadb:database:settings:back_log": 777}):
+        assert pair.apply().returncode == 0
+        assert len(_failures(pair, users, say, "setting", act)) <= 2
+
+
+def test_nor_does_a_rolling_upgrade(pair: Lab, users: Users, say: Say) -> None:
+    assert len(_failures(pair, users, say, "rolling upgrade", partial(upgrade_from, pair))) <= 2
+
+
+def test_a_server_that_cannot_start_leaves_no_request_hanging(pair: Lab, users: Users, say: Say) -> None:
+    def act(active: str) -> None:
+        for node in pair.nodes:
+            pair.ask(node, f"sed -i '1i [mysqld]\\nno_such_option = 1' {_CONFIG}")
+        pair.ask(active, f"kill -9 {PIDS}")
+        killed = time.monotonic()
+
+        def refused() -> set[int]:
+            return {one["worker"] for one in users.requests(killed) if one["began"] > killed and one["error"]}
+
+        try:
+            until(lambda: len(refused()) == USERS, FAILOVER, lambda: f"only {refused()} were refused", 1.0)
+        finally:
+            for node in pair.nodes:
+                pair.ask(node, f"sed -i 1,2d {_CONFIG}")
+            forget(pair, active)
+
+    failed = _failures(pair, users, say, "server cannot start", act)
+    clean_up(pair, ["db-server"])
+    assert max(one["ended"] - one["began"] for one in failed) < _NOVA_WAITS
 
 
 def test_a_killed_server_fails_only_the_requests_inside_it(pair: Lab, users: Users, say: Say) -> None:

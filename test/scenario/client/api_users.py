@@ -5,6 +5,8 @@ from __future__ import annotations
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -31,22 +33,31 @@ class Users:
         self._process: subprocess.Popen[bytes] | None = None
         url = f"mysql+pymysql://nova:{lab.pillar['database']['accounts']['nova']['password']}@{host}"
         folder.mkdir(parents=True, exist_ok=True)
-        (folder / api_user.LOG).unlink(missing_ok=True)
         (folder / "nova.conf").write_text(
             f"[DEFAULT]\ntransport_url = fake:/\nlog_file = {folder}/nova.log\n"
             f"[api_database]\nconnection = {url}/nova_api\n[database]\nconnection = {url}/nova\n"
         )
 
-    def start(self) -> None:
-        """Make Nova's schema where it is missing, and return when each user has been served."""
+    def make_schema(self) -> None:
+        """Make Nova's tables and cells where they are missing."""
         for words in _SET_UP:
             argv = [f"{NOVA}/nova-manage", f"--config-file={self._folder}/nova.conf", *words.split()]
             done = run(self._lab.inside(argv), check=False, timeout=_SET_UP_SECONDS)
             assert done.returncode in (0, _EXISTS if "create_cell" in words else 0), done.stdout + done.stderr
+
+    @contextmanager
+    def working(self) -> Iterator[None]:
+        """Let them work; this begins when each has been served."""
+        (self._folder / api_user.LOG).unlink(missing_ok=True)
         self._process = subprocess.Popen(
             self._lab.inside([f"{NOVA}/python", "-P", api_user.__file__, str(self._folder)])
         )
-        self.wait_served()
+        try:
+            self.wait_served()
+            yield
+        finally:
+            self._process.kill()
+            self._process.wait()
 
     def wait_served(self) -> None:
         """Wait until each user has had a good answer to a request that begins from now on."""
@@ -69,9 +80,3 @@ class Users:
         """Wait until all are served, and return the requests that have failed after a moment."""
         self.wait_served()
         return [one for one in self.requests(since) if one["error"]]
-
-    def stop(self) -> None:
-        """End them, wherever they are."""
-        if self._process:
-            self._process.kill()
-            self._process.wait()

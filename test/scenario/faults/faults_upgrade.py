@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hadblab.image_repo import PLACE
 from scenario.faults.faults_node import BOOT
-from scenario.lab import ORCHESTRATION_SECONDS, document
+from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
 
@@ -24,13 +24,18 @@ cd /{PLACE}
 
 def upgrade_both(stage: Stage) -> None:
     """Both nodes get a new package and a reboot by one command: the database moves once, and nobody is fenced."""
-    lab, boots = stage.lab, {}
+    upgrade_from(stage.lab, stage.active)
+
+
+def upgrade_from(lab: Lab, active: str) -> None:
+    """Offer both nodes a package, and let hadb.maintain install it."""
+    boots = {}
     for node in lab.nodes:
         lab.ask(node, _OFFER)
         boots[node] = lab.ask(node, BOOT).stdout
     command = ("salt-run", "--out=json", "hadb.maintain", "upgrade=True")
     told = document(lab.verb(*command, check=False, timeout=ORCHESTRATION_SECONDS))
-    assert told.get("result") == f"all checks pass; {stage.passive} has the database", told
+    assert told.get("result") == f"all checks pass; {lab.peer(active)} has the database", told
     for node, boot in boots.items():
         assert lab.ask(node, f"dpkg-query --show --showformat='${{Version}}' {_NAME}").stdout == "2", (
             f"{node} has not got it"
