@@ -161,7 +161,7 @@ controls: setup ## break one setting after the other: does the suite go red for 
 reliability: venv ## put the figures of the last faults, controls and chaos into docs/reliability.md
 	PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.figures
 
-bench: setup ## hadb beside Galera behind HAProxy, in a lab of its own; over an hour. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m
+bench: setup $(NOVA)/.ready ## hadb beside Galera behind HAProxy, in a lab of its own; two hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m
 	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES))
 
 pairs: venv ## what many pairs cost one master, into docs/performance.md; no lab. PAIRS=n

@@ -71,21 +71,22 @@ def comparison(results: Results) -> str:
     """Return the comparison with the peer as a table of Markdown."""
     then = results.kept.get(PEER, results.machine)
     rounds = len(results.peer.get(f"{POWER.id}/{OURS}", ()))
+    measured = [row for row in peer.rows(results.peer) if any(row.sides)]
     out = [f"Measured {then.get('when', '?')} at commit {then.get('commit', '?')}; rounds: {rounds}. Medians, with the lowest and highest value.", ""]
     out += [f"| | {' | '.join(SIDES.values())} | ratio (target) | |", f"|---|{'---|' * len(SIDES)}---|---|"]
-    out += [f"| {row.title} | {' | '.join(row.sides)} | {row.ratio} | {row.verdict} |" for row in peer.rows(results.peer)]
+    out += [f"| {row.title} | {' | '.join(row.sides)} | {row.ratio} | {row.verdict} |" for row in measured]
     return "\n".join(out) + "\n"
 
 
 def headline(results: Results) -> str:
     """Return the medians of the comparison that the README shows."""
-    shown = {f"outage: {fault.title}" for fault in OF_ALL} | {peer.THROUGHPUT}
+    medians = {row.title: [cell.partition(" (")[0] for cell in row.sides] for row in peer.rows(results.peer)}
     out = [f"| | {' | '.join(SIDES.values())} |", f"|---|{'---|' * len(SIDES)}"]
-    out += [
-        f"| {row.title} | {' | '.join(cell.partition(' (')[0] for cell in row.sides)} |"
-        for row in peer.rows(results.peer)
-        if row.title in shown
-    ]
+    for fault in OF_ALL:
+        both = zip(medians[f"outage: {fault.title}"], medians[f"{peer.FAILED_REQUESTS}: {fault.title}"], strict=True)
+        cells = (f"{outage}, {failed} failed" if failed else outage for outage, failed in both)
+        out.append(f"| {fault.title} | {' | '.join(cells)} |")
+    out.append(f"| {peer.THROUGHPUT} | {' | '.join(medians[peer.THROUGHPUT])} |")
     return "\n".join(out) + "\n"
 
 

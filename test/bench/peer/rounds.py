@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
+from itertools import product
 from pathlib import Path
 from typing import Any
+
+from scenario.client.api_users import Users
 
 from bench.cases import OURS
 from bench.peer import rest, strike, sysbench
@@ -27,6 +30,8 @@ _GROW = "USE bench; DROP INDEX k_1 ON sbtest1; " + "".join(
     for last in range(sysbench.ROWS, _TENFOLD.rows, sysbench.ROWS)
 )
 _GROW_SECONDS = 1800.0
+# Nova fills the host in from its own settings, so that one set of cells serves both sides.
+_ANY_HOST = "UPDATE nova_api.cell_mappings SET database_connection = REPLACE(database_connection, '{}', '{{hostname}}')"
 
 
 class Comparison:
@@ -44,6 +49,8 @@ class Comparison:
         self._keep, self._tell = keep, tell
         self._programs = Programs(stand.lab, os.environ.get("DISTRO", "debian13"), tell)
         self._ours, self._galera = Ours(stand.lab), Galera(stand.lab, self._programs, directory)
+        self._our_users = Users(stand.lab, directory / "nova-ours", self._ours.login.host)
+        self._galeras_users = Users(stand.lab, directory / "nova-galera", self._galera.login.host)
         self._found: dict[str, list[Any]] = {}
 
     def measure(self, rounds: int) -> None:
@@ -51,7 +58,9 @@ class Comparison:
         for name, seconds in rest.orchestrations(self._lab, rounds):
             self._note(name, seconds)
         self._stand.back()
-        self._tell(f"peer: {sysbench.ROWS} rows, and Galera's copy of them")
+        self._tell(f"peer: Nova's schema, {sysbench.ROWS} rows, and Galera's copy of them")
+        self._our_users.make_schema()
+        self._ours.sql(_ANY_HOST.format(self._ours.login.host))
         self._ours.sql(_ACCOUNTS)
         sysbench.prepare(self._programs, self._ours.login)
         self._galera.install(self._ours.whole())
@@ -64,24 +73,44 @@ class Comparison:
         self._stand.back()
 
     def _turn_of_ours(self, number: int) -> None:
-        for name in (OURS, UNWATCHED)[:: 1 if number % 2 else -1]:
-            active = self._ours.whole()
+        active = self._ours.whole()
+        self._warm_up(self._ours, number)
+        self._throughput(self._ours, OURS)
+        with self._ours.unwatched():
+            self._throughput(self._ours, UNWATCHED)
+            self._throughput(self._ours, UNWATCHED)
+        self._throughput(self._ours, OURS)
+        for name in (OURS, UNWATCHED):
             with self._ours.unwatched() if name == UNWATCHED else nullcontext():
                 self._note(f"busy/{name}", rest.busy(self._lab, active))
-                self._throughput(self._ours, name)
         for fault in (*OF_ALL, COLD):
             self._play(self._ours, OURS, fault, number, Size())
+        with self._our_users.working():
+            for fault in OF_ALL:
+                self._ask_nova(self._ours, OURS, fault, self._our_users)
 
     def _turn_of_galera(self, number: int) -> None:
         galera = self._galera
         with self._ours.down(), galera.up():
             galera.whole()
             with galera.serving(KOLLA):
+                self._warm_up(galera, number)
                 self._throughput(galera, KOLLA)
-            for fault in OF_ALL:
-                for checks in (KOLLA, FAST):
+                self._throughput(galera, KOLLA)
+            for fault, checks in product(OF_ALL, (KOLLA, FAST)):
+                with galera.serving(checks):
+                    self._play(galera, checks, fault, number, Size())
+            with ExitStack() as nova:
+                with galera.serving(KOLLA):
+                    nova.enter_context(self._galeras_users.working())
+                # A new HAProxy each time, or the pools would stay with the server that the last fault left them.
+                for fault, checks in product(OF_ALL, (KOLLA, FAST)):
                     with galera.serving(checks):
-                        self._play(galera, checks, fault, number, Size())
+                        self._ask_nova(galera, checks, fault, self._galeras_users)
+
+    def _warm_up(self, side: Ours | Galera, number: int) -> None:
+        seconds = sysbench.AFTER_LOADING if number == 1 else sysbench.AFTER_A_START
+        sysbench.warm_up(self._programs, side.login, Size().clients, seconds)
 
     def _throughput(self, side: Ours | Galera, name: str) -> None:
         self._note(f"sysbench/{name}", sysbench.throughput(self._programs, side.login, Size().clients))
@@ -90,6 +119,9 @@ class Comparison:
         self._tell(f"peer: round {number}, {SIDES[name]}: {fault.title}")
         log = self._directory / f"{number:02}-{fault.id}-{name}.jsonl"
         self._note(f"{fault.id}/{name}", strike.play(self._lab, side, fault, size, log))
+
+    def _ask_nova(self, side: Ours | Galera, name: str, fault: Fault, users: Users) -> None:
+        self._note(f"api/{fault.id}/{name}", strike.failed_requests(self._lab, side, fault, users))
 
     def _note(self, key: str, figure: Any) -> None:
         self._found.setdefault(key, []).append(figure)

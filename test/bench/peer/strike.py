@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from scenario.client.api_users import Users
 from scenario.lab import Lab
 from scenario.stage import heal
 from scenario.wait import TooLateError, until
@@ -46,15 +47,31 @@ def play(lab: Lab, side: Ours | Galera, fault: Fault, size: Size, log: Path) -> 
         if ended and fault.followed:
             _follow(crowd, began)
         attempts, end = crowd.attempts(), time.monotonic()
-    heal(lab)
-    hurry(lab)
-    side.whole()
+    _mend(lab, side)
     return {
         "outage": figures.outage(attempts, began) if ended else None,
         "failed_connects": figures.failed_connects(attempts),
         "commits": figures.commits(attempts, began, end),
         "lost": crowd.lost(),
     }
+
+
+def failed_requests(lab: Lab, side: Ours | Galera, fault: Fault, users: Users) -> int:
+    """Return how many requests of Nova's users a fault has failed. They are the only load. Raises as :func:`play`."""
+    active = side.whole()
+    users.wait_served()
+    time.sleep(_WARM)
+    began = time.monotonic()
+    _act(lab, side, fault, active)
+    failed = users.failed(began)
+    _mend(lab, side)
+    return len(failed)
+
+
+def _mend(lab: Lab, side: Ours | Galera) -> None:
+    heal(lab)
+    hurry(lab)
+    side.whole()
 
 
 def _act(lab: Lab, side: Ours | Galera, fault: Fault, active: str) -> None:

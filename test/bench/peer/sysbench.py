@@ -10,6 +10,8 @@ from bench.peer.programs import Programs
 
 ROWS = 1_000_000
 """230 MB, for a buffer pool of 128 MiB."""
+AFTER_LOADING, AFTER_A_START = 300, 60
+"""Seconds of load that do not count. On a table that was just filled, the throughput doubles in the first four minutes."""
 _WARM, _MEASURED = 10, 25
 _PREPARE_SECONDS = 900.0
 
@@ -17,6 +19,11 @@ _PREPARE_SECONDS = 900.0
 def prepare(programs: Programs, login: Login) -> None:
     """Make the table and fill it."""
     programs.run(*_command(login), "prepare", timeout=_PREPARE_SECONDS)
+
+
+def warm_up(programs: Programs, login: Login, threads: int, seconds: int) -> None:
+    """Put the load on a server without measuring it."""
+    programs.run(*_command(login), f"--threads={threads}", f"--time={seconds}", "run", timeout=3 * seconds)
 
 
 def throughput(programs: Programs, login: Login, threads: int) -> float:

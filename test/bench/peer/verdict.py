@@ -26,9 +26,10 @@ from bench.peer.cases import (
 from bench.stats import summary
 from bench.verdict import OPEN, PASS, SHORT
 
+FAILED_REQUESTS = "failed API requests"
 THROUGHPUT = "sysbench, transactions a second"
 Found = Mapping[str, Sequence[Any]]
-"""One figure a round, by ``FAULT/SIDE``, ``sysbench/SIDE``, ``busy/SIDE`` or the name of a command."""
+"""The figures of all rounds, by ``FAULT/SIDE``, ``api/FAULT/SIDE``, ``sysbench/SIDE``, ``busy/SIDE`` or the name of a command."""
 
 
 class Row(NamedTuple):
@@ -46,6 +47,13 @@ def rows(found: Found) -> list[Row]:
     pings, runs = found.get(PING_ALL, []), found.get(ORCHESTRATION, [])
     return [
         *(_outage(found, fault) for fault in (*OF_ALL, COLD, TENFOLD)),
+        *(
+            Row(
+                f"{FAILED_REQUESTS}: {fault.title}",
+                [_spread(found.get(f"api/{fault.id}/{side}", [])) for side in SIDES],
+            )
+            for fault in OF_ALL
+        ),
         Row(
             "failed connects in a switchover",
             [_spread([run["failed_connects"] for run in _runs(found, SWITCHOVER, side)]) for side in SIDES],
