@@ -11,7 +11,7 @@ from bench.peer.programs import Programs
 ROWS = 1_000_000
 """230 MB, for a buffer pool of 128 MiB."""
 AFTER_LOADING, AFTER_A_START = 300, 60
-"""Seconds of load that do not count. On a table that was just filled, the throughput doubles in the first four minutes."""
+"""Seconds of load that do not count: on a table that was just filled, the throughput doubles within four minutes."""
 _WARM, _MEASURED = 10, 25
 _PREPARE_SECONDS = 900.0
 

@@ -29,7 +29,7 @@ from bench.verdict import OPEN, PASS, SHORT
 FAILED_REQUESTS = "failed API requests"
 THROUGHPUT = "sysbench, transactions a second"
 Found = Mapping[str, Sequence[Any]]
-"""The figures of all rounds, by ``FAULT/SIDE``, ``api/FAULT/SIDE``, ``sysbench/SIDE``, ``busy/SIDE`` or the name of a command."""
+"""All figures, by ``FAULT/SIDE``, ``api/FAULT/SIDE``, ``sysbench/SIDE``, ``busy/SIDE`` or the name of a command."""
 
 
 class Row(NamedTuple):

@@ -31,6 +31,7 @@ _REPORTED = 30.0
 _STEADY = 120.0
 _PATHS_AWAY = 45.0
 _MOST_ARP = 5
+_MIGRATION_THRESHOLD = 3
 _CERTIFICATE = "/etc/hadb/expiring.pem"
 _CERTIFICATE_SECONDS = 60
 _CONFIG = "/etc/hadb/my.cnf"
@@ -215,12 +216,13 @@ def lose_clients_without_salt(stage: Stage) -> None:
 
 
 def crash_beside_a_cut_off_peer(stage: Stage) -> None:
-    """The server crashes twice while the passive node has no client network: it stays."""
+    """The server crashes as often as would move it, while the passive node has no client network: it stays."""
     lab = stage.lab
     wait_ok(stage)
     lab.verb("cut", "mgmt", stage.passive)
     wait_status(stage, stage.active, f"{stage.passive} cannot take over: the client network")
-    for _ in range(2):
+    # Pacemaker counts a crash once or twice, so only this many are sure to reach the threshold.
+    for _ in range(_MIGRATION_THRESHOLD):
         strike(stage, f"kill -9 {PIDS}")
         stage.wait_home(stage.active)
     stage.watch(CALM)
