@@ -18,7 +18,7 @@ from scenario.lab import Lab
 from scenario.results import Result
 from scenario.scenario import CUT_OFF, FAILOVER, Scenario, play
 from scenario.session import Session
-from scenario.stage import Stage
+from scenario.stage import Stage, wait_whole
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(65)]
 
@@ -26,6 +26,7 @@ KEY = "hadb:fencing:sbd"
 SPARE = "360014052000000000000000000000000"
 WITH_SBD = {KEY: {"wwid": SPARE, "watchdog": "softdog"}}
 _EVERY_DEVICE = (*DEVICES, *(f"{name}-sbd" for name in DEVICES))
+_HARMLESS = "/etc/modprobe.d/harmless-softdog.conf"
 _BOTH = ("active", "passive")
 
 
@@ -132,6 +133,18 @@ def test_the_drill_proves_both_watchdogs(pair: Lab) -> None:
     done = pair.runner("drill", "yes=True")
     assert done.get("result", "").startswith("Drill passed"), done
     assert sorted(done["sbd"]) == sorted(pair.nodes)
+
+
+def test_the_drill_names_a_watchdog_that_does_not_fire(pair: Lab) -> None:
+    # The drill fences each node first, so it boots with this.
+    for node in pair.nodes:
+        pair.ask(node, f"echo 'options softdog soft_noboot=1' >{_HARMLESS} && sync")
+    try:
+        assert "so SBD cannot be trusted; it was fenced instead" in pair.runner("drill", "yes=True")["error"]
+    finally:
+        wait_whole(pair)
+        for node in pair.nodes:
+            pair.ask(node, f"rm {_HARMLESS}")
 
 
 def test_sbd_is_taken_off(pair: Lab, record: Callable[[Result], None]) -> None:
