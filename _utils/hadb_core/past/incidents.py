@@ -50,7 +50,10 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     lines = list(_news(lines, events))
     events = {line: events[line] for line in lines if line in events}
     begins = {line.node: line.at for line in every if (line.speaker, line.text) == signs.BEGINS}
-    away = outages.outages(events.values(), begins)
+    running = [
+        Event(line.at, outages.RUNNING, line.node) for line in lines if re.search(signs.SERVING, line.text)
+    ]
+    away = outages.outages([*events.values(), *running], begins)
     first = _first_boots(events, begins)
     known = {line: sign for line in lines if line not in first and (sign := signs.read(line))}
     idle = {line for line in first if all(one.at != line.at for one in away)}
@@ -140,6 +143,9 @@ def _unwanted(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[S
         lost = events[one].node if one in events and events[one].what == outages.LOST else ""
         if re.search(signs.LEAVING, one.text):
             leaving[one.node] = math.inf
+        elif re.search(signs.SERVING, one.text):
+            # Where both were stopped, nobody has seen this one leave.
+            leaving.pop(one.node, None)
         elif one.at < leaving.get(lost, 0):
             leaving[lost] = min(leaving[lost], one.at + outages.SAME)
             continue

@@ -19,6 +19,8 @@ LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED, STALLE
 )  # fmt: skip
 UNSERVED, SERVED = "unserved", "served"
 """What hadb-monitor says of the active node's clients."""
+RUNNING = "running"
+"""Pacemaker finds the server on a node, which may have been started under another name, as before an adoption."""
 _DOWN = "|".join(OUTAGES)
 _NODE = r"(?P<node>\w[\w.-]*)"
 _SAID = {
@@ -94,6 +96,10 @@ def outages(events: Iterable[Event], begins: Mapping[str, float] | None = None) 
     since: list[Event] = []
     home = ""
     for one in _once(sorted(events)):
+        if one.what == RUNNING:
+            if not home:
+                home, since = one.node, []
+            continue
         silent = bool(since) and one.at - since[-1].at > _SILENCE
         if silent and (left := _out_of_sight(home, since, begins or {})):
             found.append(Outage(left.at, None, left.node, "", _troubles(since)))

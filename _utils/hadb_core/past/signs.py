@@ -45,6 +45,8 @@ SHUTDOWN = (
     r"|Stopped target multi-user\.target"
 )
 LEAVING = r"Stopping pacemaker\.service"
+SERVING = rf"Result of monitor operation for {SERVER} on \S+: (?:OK|ok)"
+"""Said once after each start of the server, and of a Pacemaker that finds it running."""
 _STOPPED = r"Stopping (corosync|pacemaker)\.service"
 ON_PURPOSE = f"{SHUTDOWN}|{_STOPPED}"
 _NO_PATH = r"remaining active paths: 0\b"

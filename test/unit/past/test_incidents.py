@@ -216,6 +216,20 @@ def test_a_long_journal_is_cut_and_says_where_the_rest_is() -> None:
     assert lines[1].endswith("01.000 db1 corosync: " + cut)
 
 
+def test_a_stop_of_both_pacemakers_does_not_hide_the_next_outage() -> None:
+    stopping = "Stopping pacemaker.service - Pacemaker High Availability Cluster Manager..."
+    said = [
+        Said(0, "db2", "kernel", "Linux version 6.12.57 (debian-kernel@lists.debian.org)"),
+        Said(207, "db1", "systemd", stopping),
+        Said(207.3, "db2", "pacemaker-attrd", " notice: Node db1 state is now lost"),
+        Said(209, "db2", "systemd", stopping),
+        Said(291, "db2", "pacemaker-controld", " notice: Result of monitor operation for db-server on db2: OK"),
+        Said(351, "db1", "pacemaker-attrd", " notice: Node db2 state is now lost"),
+        Said(364, "db1", "pacemaker-controld", " notice: Result of start operation for db-server on db1: OK"),
+    ]  # fmt: skip
+    assert told(incidents(said)[-1]).startswith("db2 -> db1, 13 s")
+
+
 def test_a_node_whose_pacemaker_was_stopped_has_not_lost_the_database() -> None:
     started = " notice: Result of start operation for db-server on db1: OK"
     alone = [
