@@ -86,7 +86,7 @@ CAUSES: Mapping[str, str] = {
                     "lost the client network"),
     "links in the data directory": "the server on .* hung",
     "paths of the active lost, its bmc too": _PATHS,
-    "two crashes beside a cut-off passive": _KILLED,
+    "crashes beside a cut-off passive": _KILLED,
     "commits stand still": "commits stood still",
     "crash loop without a peer": _KILLED,
     "one storage path of the active lost": "lost a path",

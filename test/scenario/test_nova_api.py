@@ -13,6 +13,7 @@ from scenario import results
 from scenario.client.api_user import USERS
 from scenario.client.api_users import Users
 from scenario.faults.faults import PIDS, POLL
+from scenario.faults.faults_database import OPTION_FILE, spoil_option_files
 from scenario.faults.faults_upgrade import upgrade_from
 from scenario.formula import pillars
 from scenario.lab import Lab
@@ -24,7 +25,6 @@ from scenario.wait import until
 pytestmark = [pytest.mark.faults, pytest.mark.position(91)]
 
 _SWITCHOVERS = 10
-_CONFIG = "/etc/hadb/my.cnf"
 # Seconds after which Nova gives a list up, and answers without its servers.
 _NOVA_WAITS = 60
 # The server is suspended for 12 s as soon as the VIP has left, which is when its stop begins.
@@ -111,8 +111,7 @@ def test_nor_does_a_rolling_upgrade(pair: Lab, users: Users, say: Say) -> None:
 
 def test_a_server_that_cannot_start_leaves_no_request_hanging(pair: Lab, users: Users, say: Say) -> None:
     def act(active: str) -> None:
-        for node in pair.nodes:
-            pair.ask(node, f"sed -i '1i [mysqld]\\nno_such_option = 1' {_CONFIG}")
+        spoil_option_files(pair)
         pair.ask(active, f"kill -9 {PIDS}")
         killed = time.monotonic()
 
@@ -123,7 +122,7 @@ def test_a_server_that_cannot_start_leaves_no_request_hanging(pair: Lab, users: 
             until(lambda: len(refused()) == USERS, FAILOVER, lambda: f"only {refused()} were refused", 1.0)
         finally:
             for node in pair.nodes:
-                pair.ask(node, f"sed -i 1,2d {_CONFIG}")
+                pair.ask(node, f"sed -i 1,2d {OPTION_FILE}")
             forget(pair, active)
 
     failed = _failures(pair, users, say, "server cannot start", act)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from contextlib import ExitStack, nullcontext
+from contextlib import ExitStack
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -80,9 +80,9 @@ class Comparison:
             self._throughput(self._ours, UNWATCHED)
             self._throughput(self._ours, UNWATCHED)
         self._throughput(self._ours, OURS)
-        for name in (OURS, UNWATCHED):
-            with self._ours.unwatched() if name == UNWATCHED else nullcontext():
-                self._note(f"busy/{name}", rest.busy(self._lab, active))
+        self._note(f"busy/{OURS}", rest.busy(self._lab, active))
+        with self._ours.unwatched():
+            self._note(f"busy/{UNWATCHED}", rest.busy(self._lab, active))
         for fault in (*OF_ALL, COLD):
             self._play(self._ours, OURS, fault, number, Size())
         with self._our_users.working():

@@ -8,10 +8,12 @@ from collections.abc import Mapping
 from scenario.client.loader import DENIED, loaded, login
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, full, kill_server, strike
 from scenario.formula.salt_result import changed, failed
+from scenario.lab import Lab
 from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage, forget
 from scenario.wait import until
 
+OPTION_FILE = "/etc/hadb/my.cnf"
 # hadb:pacemaker:migration_threshold, and one more for a kill that came before the server was counted as started.
 _MOST_KILLS = 6
 _SQL = "mariadb --skip-column-names --execute"
@@ -56,11 +58,16 @@ def crash_again_and_again(stage: Stage) -> None:
     stage.wait_home(stage.passive)
 
 
+def spoil_option_files(lab: Lab) -> None:
+    """Put two lines that no server accepts at the top of both nodes' option files."""
+    for node in lab.nodes:
+        lab.ask(node, f"sed -i '1i [mysqld]\\nno_such_option = 1' {OPTION_FILE}")
+
+
 def refuse_to_start(stage: Stage) -> None:
     """The option file is wrong on both nodes: stopped, with the reason, and nobody is fenced; then it is repaired."""
     lab = stage.lab
-    for node in lab.nodes:
-        lab.ask(node, "sed -i '1i [mysqld]\\nno_such_option = 1' /etc/hadb/my.cnf")
+    spoil_option_files(lab)
     lab.ask(stage.active, f"kill -9 {PIDS}")
     reasons = stage.wait_refused("db-server", lab.nodes, FAILOVER)
     assert all("ended while it started" in reason for reason in reasons), reasons

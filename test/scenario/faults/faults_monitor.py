@@ -280,7 +280,7 @@ SCENARIOS = (
     Scenario("clients of the active lost after a move", lose_clients_after_a_move, budget=CUT_OFF, **_BY_SAN),
     Scenario("clients of the active lost without salt", lose_clients_without_salt, budget=CUT_OFF, **_BY_SAN),
     Scenario(
-        "two crashes beside a cut-off passive",
+        "crashes beside a cut-off passive",
         crash_beside_a_cut_off_peer,
         budget=CUT_OFF,
         explained=("db-server", *DEVICES),
