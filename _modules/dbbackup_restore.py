@@ -105,11 +105,14 @@ def undo(
     mount_point: str = "/dbmnt",
     socket: str = SOCKET,
     test: bool = False,
+    dump: str = "",
 ) -> dict[str, Any]:
     """Bring back the data that the last whole restore has put aside. Called again, it undoes that.
 
     directory, datadir, mount_point, socket, test
         As for :func:`restore`.
+    dump
+        Instead load this file, in which :func:`restore_database` has saved databases.
 
     Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime`` and ``warnings``.
 
@@ -119,9 +122,16 @@ def undo(
 
         salt db1 dbbackup.undo /backup
     """
-    server = _server(datadir, mount_point, socket)
     run_all = __salt__["cmd.run_all"]
     turn.take(Path(settings.LOCK), within=0)
+    if dump:
+        _refuse_stopped(socket)
+        place = share.catalog(directory).directory
+        saved = single.saved_dump(place, str(dump))
+        back = single.Replacement(run_all, socket, place, saved)
+        old = {} if test else {"old": back.carry_out(teller(__salt__, False))}
+        return {"name": str(saved), **old, "warnings": back.warnings}
+    server = _server(datadir, mount_point, socket)
     # The way back does not depend on the share.
     able = recovery.Recovery(
         share.Catalog(Path(directory)), settings.read(), instance.stopped(run_all, datadir), None
@@ -164,9 +174,8 @@ def restore_database(
         salt db1 dbbackup.restore_database /backup glance
     """
     run_all, tell, database = __salt__["cmd.run_all"], teller(__salt__, progress), str(database)
-    here = _tables(socket)
-    if here is None:
-        raise Refused("the database does not run on this node", "`salt-run hadb.status` says where it does")
+    _refuse_stopped(socket)
+    here, size = trial.tables(run_all, socket), 0
     warnings: list[str] = []
     server = __salt__["dbinstance.health"](socket)
     able = _recovery(directory, server["datadir"], test)
@@ -174,9 +183,10 @@ def restore_database(
     draft = making.draft_in(place, able.volume.filesystem)
 
     def accept(route: recovery.Route) -> None:
+        nonlocal size
         backup = route.backup
         staging.refuse_unfit(backup, server["version"])
-        single.refuse_absent(backup.name, database, backup.about.get("databases", [database]))
+        single.refuse_absent(backup.name, [database], backup.about.get("databases", [database]))
         warnings[:] = _consent({database: here[database]} if database in here else {}, replace, test)
         # The working copy goes where there is more room for it.
         copy = max(draft / "copy", Path(db_datadir.partial_of(server["datadir"])), key=files.room)
@@ -186,16 +196,22 @@ def restore_database(
             return
         with files.scratch(copy), staging.opened(run_all, place / backup.name, copy, config, tell):
             tell(f"Dumping {database} from backup {backup.name} ({backup.origin}) and trying the dump")
-            warnings.extend(single.extract(run_all, backup.name, database, draft / "database.sql"))
+            size, inexact = single.extract(run_all, backup.name, [database], draft / "database.sql")
+            warnings.extend(inexact)
 
     if test:
         return _about(able, able.choose(str(name), None, accept), warnings)
     with files.scratch(draft):
         route = able.choose(str(name), None, accept)
-        old, unread = single.put_aside(run_all, socket, database, place) if database in here else (None, [])
-        tell(f"Loading {database}" + (f"; {single.way_back(old)}" if old else ""))
-        single.replace(run_all, socket, database, draft / "database.sql", old)
-    return {**_about(able, route, warnings + unread), "old": str(old or "")}
+        job = single.Replacement(run_all, socket, place, draft / "database.sql")
+        job.refuse_full(size)
+        old = job.carry_out(tell)
+    return {**_about(able, route, warnings + job.warnings), "old": old}
+
+
+def _refuse_stopped(socket: str) -> None:
+    if not __salt__["dbinstance.ping"](socket):
+        raise Refused("the database does not run on this node", "`salt-run hadb.status` says where it does")
 
 
 def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:

@@ -4,7 +4,7 @@ import contextlib
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup import recovery, timelines
+from hadb_core.backup import recovery, single, timelines
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
 from hadb_pair import Pair, Silent
@@ -100,7 +100,8 @@ def restore(
         Point-in-time recovery: the database as clients saw it at ``'2026-12-20 14:05:00'``, in the master's
         zone, or with ``now`` after the last commit. Only for the whole database.
     undo
-        Instead bring back the data that the last whole restore has put aside.
+        Instead bring back the data that the last whole restore has put aside; with ``name``, the databases in that
+        dump, which their restore has named.
 
     The whole database is copied and tried first; the downtime is one stop and one start of the server.
 
@@ -115,7 +116,7 @@ def restore(
     moment = timelines.moment(until)
     if moment and database != "*":
         raise Refused("`until` is only for the whole database", "leave out `until` or `database`")
-    if undo and (name or moment or database != "*"):
+    if undo and (timelines.STAMP.fullmatch(str(name)) or moment or database != "*"):
         raise Refused("`undo` takes no backup, `until` or database", "`salt-run hadb.restore undo=True`")
     pair = Pair(__opts__, cluster)
     directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
@@ -126,11 +127,14 @@ def restore(
     verb = "Would restore" if test else "Restored"
     if database != "*":
         done = pair.watch("dbbackup.restore_database", directory, database, **source, **how)
-        return _answer(f"{verb} database {database} from {_source(done)} on {node}", done, done.get("old"))
+        return _answer(f"{verb} database {database} from {_source(done)} on {node}", done, _saved(done))
     how |= {
         "datadir": server["datadir"],
         "mount_point": pair.settings["storage"]["filesystem"]["mount_point"],
     }
+    if undo and name:
+        done = pair.do("dbbackup.undo", directory, dump=name, **how)
+        return _answer(f"{verb} the databases of {done['name']} on {node}", done, _saved(done))
     if undo:
         done = pair.do("dbbackup.undo", directory, **how)
         return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
@@ -165,6 +169,10 @@ def _answer(result: str, done: dict[str, Any], before: str | None) -> dict[str, 
 
 def _source(done: dict[str, Any]) -> str:
     return f"backup {done['name']} ({done['origin']})"
+
+
+def _saved(done: dict[str, Any]) -> str:
+    return f"{done['old']}; {single.way_back(done['old'])}" if done.get("old") else ""
 
 
 def _kept(node: str, done: dict[str, Any]) -> str:

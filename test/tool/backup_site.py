@@ -15,6 +15,8 @@ from pathlib import Path
 from socket import gethostname
 
 import pymysql
+import pytest
+from chroots import AFFORDED, WITH_MARIADB
 from database_chroot import Node, small, wait_for_end
 from scenario.formula import released
 from scenario.wait import until
@@ -27,6 +29,9 @@ SOCKET = "/run/mysqld/mysqld.sock"
 FORMAT_1 = "1c51678"
 PATIENCE = 120
 
+any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
+mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
+
 
 class Site(Node):
     """A cluster of one node, with the table ``shop.sold``."""
@@ -34,6 +39,7 @@ class Site(Node):
     archiver = None
 
     def build(self, template: Path, cluster: str = "nova-db", **settings) -> Site:
+        self.shadowed = {}
         self.share, self.datadir = self.outside(PLACE), self.work / "dbmnt/mysql"
         self.program("findmnt", f"echo {uuid.uuid4()}")
         self.program(
@@ -46,6 +52,11 @@ class Site(Node):
         self.restart(**settings)
         self.query("CREATE DATABASE shop", "CREATE TABLE shop.sold (id INT PRIMARY KEY, note LONGBLOB)")
         return self
+
+    def _argv(self, argv):
+        """Run it with the files of `shadowed` mounted over the chroot's own."""
+        mounts = "".join(f"mount --bind {ours} {path} && " for path, ours in self.shadowed.items())
+        return super()._argv(["sh", "-c", f'{mounts}exec "$@"', "sh", *argv] if mounts else argv)
 
     def close(self) -> None:
         self.stop_archiver()
@@ -119,9 +130,11 @@ class Site(Node):
     def restore(self, until: int | str = "", **how) -> dict:
         if until == "now" and self.formula != "/mnt":
             until = tick()
-        if isinstance(until, int):
-            until = datetime.datetime.fromtimestamp(until, datetime.timezone.utc).isoformat()
-        return self.call("dbbackup.restore", PLACE, until=until, **{"replace": True, **how})
+        return self.call("dbbackup.restore", PLACE, until=written(until), **{"replace": True, **how})
+
+    def restore_databases(self, names: str, until: int | str = "", **how) -> dict:
+        how |= {"until": written(until)} if until else {}
+        return self.call("dbbackup.restore_database", PLACE, names, **{"replace": True, **how})
 
     def archive(self) -> None:
         """Have the archiver run, and wait until it has all that was written."""
@@ -192,6 +205,17 @@ class Site(Node):
     def lose_volume(self) -> None:
         self.kill()
         shutil.rmtree(self.datadir)
+
+
+def written(until: int | str) -> str:
+    """Return a moment as `until=` takes it."""
+    if isinstance(until, str):
+        return until
+    return datetime.datetime.fromtimestamp(until, datetime.timezone.utc).isoformat()
+
+
+def hand_over(giver: Site, taker: Site) -> None:
+    shutil.copytree(giver.share, taker.share, dirs_exist_ok=True)
 
 
 def tick() -> int:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from backup_site import Site
 from database_agent import Database
 from database_chroot import Node, small
 
@@ -31,6 +32,27 @@ def templates(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Path]
         return made.work / "dbmnt/mysql"
 
     return template
+
+
+@pytest.fixture
+def sites(tmp_path: Path, templates: Callable[[str], Path]) -> Iterator[Callable[..., Site]]:
+    """Return what builds a node with a running server and a backup directory."""
+    made: list[Site] = []
+
+    def build(suite: str = "trixie", **how: Any) -> Site:
+        made.append(Site(suite, tmp_path / str(len(made))))
+        return made[-1].build(templates(suite), **how)
+
+    yield build
+    for one in made:
+        one.close()
+
+
+@pytest.fixture
+def site(request: pytest.FixtureRequest, sites: Callable[..., Site]) -> Site:
+    made = sites(getattr(request, "param", "trixie"))
+    made.insert(1, 2)
+    return made
 
 
 def _settings(flavour: str) -> dict[str, Any]:

@@ -4,48 +4,21 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import signal
 import subprocess
 
 import pytest
-from backup_site import FORMAT_1, PATIENCE, PLACE, Site, tick
-from chroots import AFFORDED, WITH_MARIADB, in_faults
+from backup_site import FORMAT_1, PATIENCE, PLACE, any_server, hand_over, mariadb, tick
+from chroots import in_faults
 from database_chroot import Failed
 from scenario.wait import until
 
 # The other tests restore with the newer MariaDB, so `make test-all` gives this one the older.
 every_server = pytest.mark.parametrize("site", ["bookworm", *in_faults("sid", "trixie")], indirect=True)
-any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
-mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
-
-
-@pytest.fixture
-def sites(tmp_path, templates):
-    made = []
-
-    def build(suite="trixie", **how):
-        made.append(Site(suite, tmp_path / str(len(made))))
-        return made[-1].build(templates(suite), **how)
-
-    yield build
-    for one in made:
-        one.close()
-
-
-@pytest.fixture
-def site(request, sites):
-    made = sites(getattr(request, "param", "trixie"))
-    made.insert(1, 2)
-    return made
 
 
 def contents(folder):
     return {path: path.stat().st_mtime_ns for path in folder.rglob("*")}
-
-
-def hand_over(giver, taker):
-    shutil.copytree(giver.share, taker.share, dirs_exist_ok=True)
 
 
 @every_server
@@ -265,9 +238,9 @@ def test_a_broken_database_is_restored_with_its_functions_views_and_history(site
     asked = "SELECT * FROM seen; SELECT COUNT(*) FROM price FOR SYSTEM_TIME ALL; SELECT @@log_bin_trust_function_creators"
     assert (site.rows(), site.sql(f"USE shop; {asked}").split()) == ([1, 2], ["2", "2", "0"])
     rounded, unread = done["warnings"]
-    assert "shop.price" in rounded and "sold" in unread and "seen" in unread
+    assert "shop.price" in rounded and "sold" in unread
     old = site.outside(done["old"])
-    assert old.stat().st_mode & 0o077 == 0 and (old.with_suffix(".files") / "sold.ibd").exists()
+    assert old.stat().st_mode & 0o077 == 0 and (old.with_suffix(".files") / "shop/sold.ibd").exists()
 
 
 @mariadb

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import IO
@@ -95,12 +94,6 @@ def replay(segments: Sequence[Segment], copy: Path, tell: progress.Tell) -> None
             share.refuse_full(copy.parent, 0, GROW)
             if not done:
                 raise HadbError(f"{path} has changed while it was replayed")
-
-
-def load(dump: Path, socket: str) -> None:
-    """Run the statements of a file."""
-    with dump.open("rb") as statements, _session(socket) as session:
-        shutil.copyfileobj(statements, session)
 
 
 @contextlib.contextmanager
