@@ -1,8 +1,9 @@
-"""Restores: of the whole database, to any moment, or of one of its databases. What was there before is kept."""
+"""Restores: of the whole database, to any moment, or of some of its databases. What was there before is kept."""
 
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -22,9 +23,10 @@ from hadb_core.backup import (
     whole,
 )
 from hadb_core.backup.progress import teller
-from hadb_core.database import db_datadir
+from hadb_core.backup.replay import Replay
+from hadb_core.database import db_content, db_datadir, db_password
 from hadb_core.effects import turn
-from hadb_core.errors import Refused
+from hadb_core.errors import HadbError, Refused
 
 __virtualname__ = "dbbackup"
 
@@ -50,6 +52,7 @@ def restore(
     until: str = "",
     test: bool = False,
     progress: bool = False,
+    accounts: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Restore all that a backup holds, accounts included. Call it on the node that has the volume.
 
@@ -60,15 +63,19 @@ def restore(
     datadir, mount_point, user, config, socket
         Of the server.
     until
-        Replay binlogs up to this moment, ``2026-12-20T14:05:00+00:00``, or with ``now`` all of them.
+        Replay binlogs up to this moment, ``2026-12-20T14:05:00+00:00``, through the commit of this GTID,
+        or with ``now`` all of them.
     test
         Dry run: verify backup and binlogs, and change nothing.
     progress
         Tell the master how far it is.
+    accounts
+        Those that get the pillar's passwords before clients see the restored data: ``["nova@%"]``.
 
     The copy is made and tried while the database runs; the downtime is one stop and one start. Returns
     ``name`` and ``origin`` of the backup, ``through`` (the moment that the data is of, in seconds since 1970),
-    ``latest`` (no commit is left out), ``warnings``, ``downtime`` and ``old``, where the old data is.
+    ``latest`` (no commit is left out), ``incomplete`` (a setting has kept commits out of the binlog), ``warnings``,
+    ``downtime`` and ``old``, where the old data is.
 
     CLI Example:
 
@@ -76,26 +83,30 @@ def restore(
 
         salt db1 dbbackup.restore /backup
     """
-    run_all, tell, moment = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.moment(until)
+    run_all, tell, moment = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
     server = _server(datadir, mount_point, socket)
     tables = _tables(socket)
     warnings: list[str] = []
     able = _recovery(directory, datadir, test)
-    job = whole.Restore(run_all, able, server, tell)
+    job = whole.Restore(run_all, able, server, config, tell)
+    replays: list[Replay] = []
     with contextlib.ExitStack() as staged:
 
         def accept(route: recovery.Route) -> None:
             staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
             warnings[:] = _consent(tables, replace, test)
-            job.refuse_full(route, config)
+            job.refuse_full(route)
             if test:
                 manifest.verify(able.catalog.directory / route.backup.name)
             else:
-                staged.enter_context(job.staged(route, config))
+                replays.append(staged.enter_context(job.staged(route)))
 
         route = able.choose(str(name), moment, accept)
-        done = {} if test else job.finish(route, moment, user)
-    return {**_about(able, route, [*warnings, *job.warnings]), **done}
+        warnings += [] if test else _set_passwords(accounts)
+        done = (
+            {} if test else job.finish(route, replays[-1], None if isinstance(moment, str) else moment, user)
+        )
+    return {**able.report(route, moment, [*warnings, *job.warnings]), **done}
 
 
 @arguments.checked
@@ -136,7 +147,7 @@ def undo(
     able = recovery.Recovery(
         share.Catalog(Path(directory)), settings.read(), instance.stopped(run_all, datadir), None
     )
-    job = whole.Restore(run_all, able, server, teller(__salt__, False))
+    job = whole.Restore(run_all, able, server, able.site.config, teller(__salt__, False))
     before = job.put_aside()
     return {
         "name": str(before.volume.datadir),
@@ -148,22 +159,23 @@ def undo(
 @arguments.checked
 def restore_database(
     directory: str,
-    database: str,
+    database: str | list[str],
     name: str = "",
     replace: bool = False,
     config: str = CONFIG,
     socket: str = SOCKET,
     test: bool = False,
     progress: bool = False,
+    until: str = "",
 ) -> dict[str, Any]:
-    """Restore one database, on the node where the server runs; all others stay as they are.
+    """Restore one database or several, on the node where the server runs; all others stay as they are.
 
-    directory, name, config, socket, test, progress
+    directory, name, config, socket, test, progress, until
         As for :func:`restore`.
     database
-        Its name.
+        Its name; several as a list, or with commas.
     replace
-        Also where it has tables. They are dumped to a file beside the backups first.
+        Also where they have tables. They are dumped to a file beside the backups first.
 
     Returns what :func:`restore` does; ``old`` is that file, or ``""``.
 
@@ -173,40 +185,76 @@ def restore_database(
 
         salt db1 dbbackup.restore_database /backup glance
     """
-    run_all, tell, database = __salt__["cmd.run_all"], teller(__salt__, progress), str(database)
+    run_all, tell, goal = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
     _refuse_stopped(socket)
     here, size = trial.tables(run_all, socket), 0
     warnings: list[str] = []
     server = __salt__["dbinstance.health"](socket)
     able = _recovery(directory, server["datadir"], test)
-    place = able.catalog.directory
+    known = {name for one in able.catalog.backups.values() for name in one.about.get("databases", ())}
+    databases, place = single.names(database, {*here, *known}), able.catalog.directory
     draft = making.draft_in(place, able.volume.filesystem)
 
     def accept(route: recovery.Route) -> None:
         nonlocal size
         backup = route.backup
         staging.refuse_unfit(backup, server["version"])
-        single.refuse_absent(backup.name, [database], backup.about.get("databases", [database]))
-        warnings[:] = _consent({database: here[database]} if database in here else {}, replace, test)
+        # Binlogs may make a database that the backup lacks.
+        there = backup.about.get("databases", databases)
+        if not route.segments:
+            single.refuse_absent(backup.name, databases, there)
+        warnings[:] = _consent({name: here[name] for name in databases if name in here}, replace, test)
         # The working copy goes where there is more room for it.
         copy = max(draft / "copy", Path(db_datadir.partial_of(server["datadir"])), key=files.room)
-        share.refuse_full(copy.parent, backup.about["bytes"], "free space there for a working copy")
+        share.refuse_full(copy.parent, staging.size_of(route) + staging.redo_size(config), staging.FREE_SPACE)
         if test:
             manifest.verify(place / backup.name)
+            warnings.extend(
+                f"the backup lacks {one}; the binlogs may have it" for one in databases if one not in there
+            )
             return
-        with files.scratch(copy), staging.opened(run_all, place / backup.name, copy, config, tell):
-            tell(f"Dumping {database} from backup {backup.name} ({backup.origin}) and trying the dump")
-            size, inexact = single.extract(run_all, backup.name, [database], draft / "database.sql")
+        with (
+            files.scratch(copy),
+            staging.opened(run_all, place / backup.name, copy, config, tell, to_replay=True),
+        ):
+            replay = Replay(run_all, copy, staging.FREE_SPACE, tell)
+            replay.apply(route.segments)
+            warnings.extend(replay.finish())
+            tell(
+                f"Dumping {', '.join(databases)} from backup {backup.name} ({backup.origin}) and trying the dump"
+            )
+            source = f"{backup.name} with its binlogs" if goal else backup.name
+            size, inexact = single.extract(run_all, source, databases, draft / "database.sql")
             warnings.extend(inexact)
 
     if test:
-        return _about(able, able.choose(str(name), None, accept), warnings)
+        return able.report(able.choose(str(name), goal, accept), goal, warnings)
     with files.scratch(draft):
-        route = able.choose(str(name), None, accept)
+        route = able.choose(str(name), goal, accept)
         job = single.Replacement(run_all, socket, place, draft / "database.sql")
         job.refuse_full(size)
         old = job.carry_out(tell)
-    return {**_about(able, route, warnings + job.warnings), "old": old}
+    return {**able.report(route, goal, warnings + job.warnings), "old": old}
+
+
+def _set_passwords(accounts: Sequence[str]) -> list[str]:
+    """Give the trial server's accounts the pillar's passwords, and return warnings.
+
+    None is created: no binlog would show that, and a later replay would miss the account.
+    """
+    keys = {who: f"{db_content.ACCOUNTS}:{who.rpartition('@')[0]}:password" for who in accounts}
+    try:
+        found = __salt__["dbcontent.content"](trial.flavour(), trial.SOCKET, keys)["accounts"] if keys else {}
+        for who in (who for who in keys if who in found and not found[who]["password"]):
+            name, _, host = who.rpartition("@")
+            plugin = found[who]["plugin"] if found[who]["plugin"] == db_password.ED25519 else ""
+            account = {"name": name, "host": host, "password_key": keys[who], "plugin": plugin}
+            __salt__["dbcontent.complete"](
+                [["account_password", {**account, "flavour": trial.flavour()}]], trial.SOCKET
+            )
+    except HadbError as error:
+        return [f"the accounts may have the backup's passwords until `salt-run hadb.deploy`: {error}"]
+    return []
 
 
 def _refuse_stopped(socket: str) -> None:
@@ -234,16 +282,6 @@ def _recovery(directory: str, datadir: str, test: bool) -> recovery.Recovery:
         turn.take(Path(settings.LOCK), within=0)
         trial.discard()
     return recovery.of(__salt__["cmd.run_all"], directory, datadir, note=not test)
-
-
-def _about(able: recovery.Recovery, route: recovery.Route, warnings: list[str]) -> dict[str, Any]:
-    return {
-        "name": route.backup.name,
-        "origin": route.backup.origin,
-        "through": route.through,
-        "latest": able.is_live(route),
-        "warnings": [*(f"{name} is skipped: {why}" for name, why in able.skipped.items()), *warnings],
-    }
 
 
 def _tables(socket: str) -> dict[str, list[str]] | None:

@@ -52,7 +52,8 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
 
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
-        ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``.
+        ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
+        ``offsite``.
     pillar
         What counts besides the minion's own for this job, as for ``state.apply``.
 
@@ -332,6 +333,7 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "unfit": _unfit,
     "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),
     "backup": _backup,
+    "offsite": lambda settings: attributes.asked(__salt__["cmd.run_all"], notices.OFFSITE),
     "configuration": lambda settings: __salt__["pacemaker.objections"](settings),
     "settings": _settings,
 }

@@ -11,6 +11,7 @@ Each takes the name of a cluster as its first argument where the master looks af
 
 import datetime
 import functools
+import time
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -20,6 +21,7 @@ import hadb_clusters
 import hadb_salt
 import hadb_watch
 from hadb_core import arguments, resources
+from hadb_core.database import db_binlog
 from hadb_core.findings import MINION, Finding, absent, is_error, report, unfenceable
 from hadb_core.orch import preflight, progress, proofs, rehearsal, remote, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing
@@ -132,7 +134,8 @@ def status(cluster: str | None = None) -> dict[str, Any]:
         return _all(master, clusters)
     # Only hadb's own agent leaves a note of when it has switched a node off.
     remembered = ["fenced"] if cib_fencing.gives_head_start(settings) else []
-    facts = master["hadb_master.facts"](["cluster", "takeover", *remembered], quick=True)
+    offsite = ["offsite"] if "offsite" in settings.get("backup", {}) else []
+    facts = master["hadb_master.facts"](["cluster", "takeover", *remembered, *offsite], quick=True)
     views = {
         node: known["cluster"]
         for node, known in facts.items()
@@ -166,6 +169,7 @@ def status(cluster: str | None = None) -> dict[str, Any]:
         "waits_for": waits,
         "failures": standstill.failures(best),
         "holds": holds,
+        **({"offsite": tables.offsite(facts.get(where, {}).get("offsite"), time.time())} if offsite else {}),
     }
     code = headline.code(summary)
     found = hadb_salt.shown(__opts__, "hadb.status", found, functools.partial(tables.status, found))
@@ -246,6 +250,8 @@ def check(cluster: str | None = None) -> dict[str, Any]:
         return _failed({"pillar": "valid", "preflight": "\n".join(lacking)})
     document = master["hadb.document"]()
     remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
+    if document["backup"].get("directory") and document["backup"]["log"]:
+        remarks += db_binlog.remarks(document["database"]["settings"])
     pillar: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     facts = master["hadb_master.facts"](_PREFLIGHT)
     found = [*preflight.check(document, facts), *_silent_device(master, document)]

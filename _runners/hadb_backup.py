@@ -1,10 +1,11 @@
-"""The operator's commands for backups: make one, list them, restore one."""
+"""The operator's commands for backups: make one, list them, restore one, copy them."""
 
 import contextlib
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup import recovery, single, timelines
+from hadb_core.backup import recovery, side, single, timelines, trial
+from hadb_core.database import db_content
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
 from hadb_pair import Pair, Silent
@@ -76,7 +77,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
 @_told
 def restore(
     name: str = "",
-    database: str = "*",
+    database: str | list[str] = "*",
     replace: bool = False,
     test: bool = False,
     cluster: str | None = None,
@@ -84,12 +85,12 @@ def restore(
     undo: bool = False,
 ) -> dict[str, Any]:
     """
-    Restore the cluster's database from a backup, up to any moment, or one of its databases.
+    Restore the cluster's database from a backup, up to any moment, or some of its databases.
 
     name
         Which backup; default: the newest of this database's history. ``hadb.backup test=True`` lists them.
     database
-        Only this one, ``glance``; default: everything, accounts included.
+        Only these, ``glance`` or ``nova,nova_api,nova_cell0``; default: everything, accounts included.
     replace
         Also where there are tables already. They are kept, and the answer says where.
     test
@@ -98,7 +99,8 @@ def restore(
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
     until
         Point-in-time recovery: the database as clients saw it at ``'2026-12-20 14:05:00'``, in the master's
-        zone, or with ``now`` after the last commit. Only for the whole database.
+        zone, or with ``now`` after the last commit. Also a time as ``mariadb-binlog`` prints it on the node,
+        ``'261220 14:05:00'``, or the GTID of the last commit to keep, ``0-1-4711``.
     undo
         Instead bring back the data that the last whole restore has put aside; with ``name``, the databases in that
         dump, which their restore has named.
@@ -110,24 +112,27 @@ def restore(
     .. code-block:: bash
 
         salt-run hadb.restore database=glance
+        salt-run hadb.restore database=nova,nova_api,nova_cell0 until=0-1-4711 replace=True
         salt-run hadb.restore 2026-12-20T023000Z replace=True
         salt-run hadb.restore until='2026-12-20 14:05:00' replace=True
     """
-    moment = timelines.moment(until)
-    if moment and database != "*":
-        raise Refused("`until` is only for the whole database", "leave out `until` or `database`")
-    if undo and (timelines.STAMP.fullmatch(str(name)) or moment or database != "*"):
+    goal = timelines.goal(until)
+    if undo and (timelines.STAMP.fullmatch(str(name)) or goal or database != "*"):
         raise Refused("`undo` takes no backup, `until` or database", "`salt-run hadb.restore undo=True`")
     pair = Pair(__opts__, cluster)
     directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
     if not node:
         raise HadbError("no node has the volume: `salt-run hadb.status` says why")
     how = {"through": node, "socket": server["socket"], "test": test}
-    source = {"name": name, "replace": replace, "config": server["config_file"]}
+    source = {"name": name, "replace": replace, "config": server["config_file"], **_until(until)}
     verb = "Would restore" if test else "Restored"
+    if goal and not isinstance(goal, str):
+        _refuse_lesser(pair, node, goal)
     if database != "*":
         done = pair.watch("dbbackup.restore_database", directory, database, **source, **how)
-        return _answer(f"{verb} database {database} from {_source(done)} on {node}", done, _saved(done))
+        named = ", ".join(single.names(database, ()))
+        result = f"{verb} database {named} from {_source(done)} on {node}{_replayed(done, until)}"
+        return _answer(result, done, _saved(done))
     how |= {
         "datadir": server["datadir"],
         "mount_point": pair.settings["storage"]["filesystem"]["mount_point"],
@@ -138,9 +143,8 @@ def restore(
     if undo:
         done = pair.do("dbbackup.undo", directory, **how)
         return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
-    if moment:
-        _refuse_lesser(pair, node, moment)
-        source["until"] = "now" if moment == recovery.LATEST else timelines.told(moment)
+    wanted = db_content.wanted(server["presets"], server["databases"], server["accounts"])
+    source["accounts"] = [f"{account.name}@{host}" for account in wanted.accounts for host in account.hosts]
     try:
         done = pair.watch("dbbackup.restore", directory, user=server["user"]["name"], **source, **how)
     except Silent as error:
@@ -148,13 +152,130 @@ def restore(
             "the data is whole, old or restored. If the database is stopped: `crm resource start db-server`"
         )
         raise HadbError(f"{error}; {back}") from None
-    answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, moment)}", done, _kept(node, done))
+    answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, until)}", done, _kept(node, done))
     if test:
         return answer
     # Of an older series' backup. Should it fail, `hadb.status` names it with the command.
     with contextlib.suppress(HadbError):
         pair.do("dbinstance.upgrade", server["socket"], through=node)
-    return {**answer, "next": "`salt-run hadb.deploy` gives the accounts the pillar's passwords"}
+    return {
+        **answer,
+        "next": "`salt-run hadb.deploy` adds the accounts and databases that the pillar has got since",
+    }
+
+
+@_told
+def copy(
+    name: str = "",
+    until: str | None = None,
+    node: str = "",
+    remove: bool = False,
+    test: bool = False,
+    cluster: str | None = None,
+) -> dict[str, Any]:
+    """
+    Start a read-only copy of the database as it was at any moment, beside the live one and without network.
+
+    name, until, test, cluster
+        As for ``hadb.restore``.
+    node
+        Where; default: the node that has the volume.
+    remove
+        Instead remove the copies on both nodes.
+
+    It is for fetching rows, and for rehearsing a restore. It is refused where the live server would miss its
+    memory or its disk space, holds up no failover, and ends after a day.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run hadb.copy until='2026-12-20 14:02:00'
+        salt-run hadb.copy remove=True
+    """
+    goal = _until(until)
+    pair = Pair(__opts__, cluster, node or None, alone=False)
+    directory, server = _directory(pair), pair.settings["database"]
+    if remove:
+        nodes = [pair.known(node)] if node else pair.members
+        had = [
+            one
+            for one in nodes
+            if pair.do("dbbackup.copy", directory, remove=True, test=test, through=one)["removed"]
+        ]
+        verb = "Would remove" if test else "Removed"
+        return {
+            "result": f"{verb} the copy on {' and '.join(had)}" if had else f"No copy on {' or '.join(nodes)}"
+        }
+    node = pair.known(node or pair.with_volume or pair.members[0])
+    how = {"datadir": server["datadir"], "config": server["config_file"], "test": test, "through": node}
+    done = pair.watch("dbbackup.copy", directory, name=name, **goal, **how)
+    result = f"{'Would copy' if test else 'Copied'} {_source(done)} to {node}:{done['place']}{_replayed(done, until)}"
+    use = {
+        "use": f"`{done['client']}` as root on {node}; it is read-only",
+        "remove": f"{side.REMOVE}; its server ends by itself after {trial.LIFETIME // 3600} hours",
+    }
+    return _answer(result, done, None) | ({} if test else use)
+
+
+@_told
+def offsite(
+    fetch: bool = False, snapshot: str = "", test: bool = False, cluster: str | None = None
+) -> dict[str, Any]:
+    """
+    Copy the backups to the restic repository of ``hadb:backup:offsite``, or fetch them from there.
+
+    fetch
+        Add to the backup directory what the repository has and it lacks. ``hadb.restore`` goes on from there.
+    snapshot
+        With ``fetch``, which one; default: the newest.
+    test
+        Only list the snapshots; with ``fetch``, say which one would be fetched.
+    cluster
+        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+
+    The active node makes such a copy by itself, at ``hadb:backup:offsite:every``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run hadb.offsite
+        salt-run hadb.offsite fetch=True
+    """
+    pair = Pair(__opts__, cluster, alone=False)
+    if "offsite" not in pair.settings["backup"]:
+        raise Refused(
+            "the pillar has no restic repository", "set hadb:backup:offsite, then `salt-run hadb.deploy`"
+        )
+    if snapshot and not fetch:
+        raise Refused("`snapshot` is only for a fetch", "add fetch=True, or leave it out")
+    node = pair.with_volume or pair.members[0]
+    if not fetch:
+        done = pair.do("dbbackup.offsite", test=test, through=node)
+        return {
+            **({} if test else {"result": f"Saved snapshot {done['saved']}"}),
+            "snapshots": done["snapshots"],
+        }
+    done = pair.watch("dbbackup.fetch", snapshot=str(snapshot), test=test, through=node)
+    result = (
+        f"{'Would fetch' if test else 'Fetched'} snapshot {done['snapshot']} to {node}:{_directory(pair)}"
+    )
+    following = {
+        "backups": done["backups"] or "none that was not there",
+        "next": "`salt-run hadb.restore until=now test=True`",
+    }
+    return {"result": result, **({} if test else following)}
+
+
+def _until(until: object) -> dict[str, str]:
+    """Return the argument for a node. A time is in the master's zone, unless it is copied from a node's binlog."""
+    goal = timelines.goal(until)
+    if not goal:
+        return {}
+    if isinstance(goal, str) or timelines.AS_IN_BINLOGS.fullmatch(str(until).strip()):
+        return {"until": str(until).strip()}
+    return {"until": "now" if goal == recovery.LATEST else timelines.told(goal)}
 
 
 def _answer(result: str, done: dict[str, Any], before: str | None) -> dict[str, Any]:
@@ -179,12 +300,16 @@ def _kept(node: str, done: dict[str, Any]) -> str:
     return f"{node}:{done.get('old')}; `salt-run hadb.restore undo=True` brings it back, remove it when all is well"
 
 
-def _replayed(done: dict[str, Any], moment: float | None) -> str:
-    if not moment:
+def _replayed(done: dict[str, Any], until: object) -> str:
+    goal = timelines.goal(until)
+    if not goal:
         return ""
+    replaying = f", replaying {'incomplete ' if done.get('incomplete') else ''}binlogs"
+    if isinstance(goal, str):
+        return f"{replaying} through commit {goal} of {timelines.told(done['through'])}"
+    moment = done["through"] if timelines.AS_IN_BINLOGS.fullmatch(str(until).strip()) else goal
     end = ", the last commit" if done["latest"] else ", where the archive ends"
-    reached = timelines.told(min(moment, done["through"]))
-    return f", replaying binlogs up to {reached}{end if done['through'] < moment else ''}"
+    return f"{replaying} up to {timelines.told(min(moment, done['through']))}{end if done['through'] < moment else ''}"
 
 
 def _catalogs(pair: Pair, node: str) -> tuple[dict[str, Any], dict[str, Any]]:

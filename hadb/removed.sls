@@ -33,12 +33,19 @@ hadb leaves no configuration of sbd:
   file.absent:
     - name: /etc/default/sbd
 {% endif %}
-{% for unit in ("hadb-fitness.service", "hadb-monitor.service", "hadb-backup.timer", "hadb-log.path", "hadb-log.service") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
+{% for unit in ("hadb-fitness.service", "hadb-monitor.service", "hadb-backup.timer", "hadb-log.path", "hadb-log.service", "hadb-offsite.timer", "hadb-offsite.service") if salt["file.file_exists"]("/etc/systemd/system/" ~ unit) %}
 hadb leaves no running {{ unit }}:
   service.dead:
     - name: {{ unit }}
     - enable: False
 {% endfor %}
+{% if salt["file.directory_exists"]("/run/hadb/copy") or salt["file.is_link"]("/var/lib/hadb/copy") %}
+hadb leaves no copy of the database:
+  module.run:
+    - dbbackup.copy:
+      - directory: {{ hadb.backup.get("directory", "/backup") | json }}
+      - remove: True
+{% endif %}
 {% for unit in salt["dbnode.units"]() %}
 hadb leaves {{ unit }} to its package:
   service.unmasked:
@@ -51,6 +58,7 @@ hadb leaves {{ unit }} to its package:
     "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",
+    "/etc/systemd/system/hadb-offsite.service", "/etc/systemd/system/hadb-offsite.timer",
     "/etc/systemd/system/hadb-log.service", "/etc/systemd/system/hadb-monitor.service", "/etc/systemd/logind.conf.d/hadb.conf", "/var/lib/hadb", "/run/hadb",
     "/var/lib/prometheus/node-exporter/hadb.prom", "/var/lib/prometheus/node-exporter/hadb-monitor.prom",
     "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}

@@ -30,6 +30,7 @@ _WARNINGS = {
     *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
     # Backups.
     *("backup-failed", "backup-missing", "backup-late", "binlog-off", "archive-lag", "archive-hole", "archive-stopped"),
+    *("binlog-filtered", "offsite-failed", "offsite-late"),
     # A bad choice that the cluster has already.
     "in-force",
 }

@@ -9,6 +9,8 @@ from hadb_core.findings import WARNING, Finding, finding
 
 # Private attributes with findings: whether a node could run the database, the service, and the backups.
 FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
+# A private attribute: when the newest copy off the site was begun, in seconds since 1970.
+OFFSITE = "hadb-offsite"
 WELL, FIT = "ok", "fit"
 # The attributes that a rule in the CIB reads, and their values.
 HEALTH, PEER_HEALTH = IN_THE_CIB = ("hadb-health", "hadb-peer-health")

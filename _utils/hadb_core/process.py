@@ -115,19 +115,16 @@ def directly(argv: list[str], **how: Any) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def feeding(argv: Sequence[str], into: IO[bytes] | None = None) -> Iterator[IO[bytes]]:
+def feeding(argv: Sequence[str]) -> Iterator[IO[bytes]]:
     """Give the standard input of a command, for more than fits into memory: Salt has pipes only through a shell.
 
-    into
-        Where its output goes, such as the input of another one.
-
-    Raises :class:`~hadb_core.errors.CommandFailed` when it fails. That hides the failure of a command that fed it.
+    Raises :class:`~hadb_core.errors.CommandFailed` when it fails.
     """
     with tempfile.TemporaryFile() as said:
         process = subprocess.Popen(
             argv,
             stdin=subprocess.PIPE,
-            stdout=into or subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
             stderr=said,
             env={**os.environ, **LOCALE},
         )

@@ -41,6 +41,9 @@ hadb backup has {{ settings }}:
       - config={{ hadb.database.config_file }}
       - datadir={{ hadb.database.datadir }}
       - socket={{ hadb.database.socket }}
+{% if backup.offsite is defined %}
+      - offsite_every={{ backup.offsite.every }}
+{% endif %}
     - user: root
     - group: root
     - mode: '0644'

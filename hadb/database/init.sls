@@ -7,3 +7,4 @@ include:
   - hadb.database.apparmor
   - hadb.database.config
   - hadb.database.backup
+  - hadb.database.offsite

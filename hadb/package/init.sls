@@ -10,6 +10,7 @@
 {% if hadb.storage.filesystem.type == "xfs" %}{% set wanted = wanted + hadb.packages.xfs %}{% endif %}
 {% if hadb.corosync.quorum_device is defined %}{% set wanted = wanted + hadb.packages.quorum_device %}{% endif %}
 {% if hadb.backup.directory is defined and hadb.database.flavour == "mariadb" %}{% set wanted = wanted + hadb.packages.backup %}{% endif %}
+{% if hadb.backup.offsite is defined %}{% set wanted = wanted + hadb.packages.offsite %}{% endif %}
 include:
   - hadb.package.hold
   - hadb.database.user

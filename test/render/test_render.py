@@ -75,6 +75,21 @@ def test_a_site_with_backups_has_a_timer_on_each_node(minion):
     assert "mariadb-backup" in packages
 
 
+def test_a_site_with_a_restic_repository_has_its_timer_and_no_secret_in_the_states(minion):
+    pillar = load("docs/examples/backup.sls")
+    secrets = {"password": "change-me-restic", "environment": {"AWS_SECRET_ACCESS_KEY": "change-me-s3"}}
+    pillar["hadb"]["backup"]["offsite"] = {
+        "repository": "s3:https://s3.example.org/db",
+        "every": "1h",
+        **secrets,
+    }
+    states = {one["name"]: one for one in minion(pillar).cmd("state.show_low_sls", "hadb.database.offsite")}
+    assert states["/etc/systemd/system/hadb-offsite.timer"]["context"]["every"] == 3600
+    assert states["s3:https://s3.example.org/db"]["environment"] == ["AWS_SECRET_ACCESS_KEY"]
+    assert "offsite_every=3600" in states["/etc/hadb/backup.conf"]["contents"]
+    assert "change-me" not in json.dumps(states)
+
+
 def test_udev_leaves_the_physical_volumes_of_the_cluster_alone(minion):
     def rule(pillar):
         (file,) = [

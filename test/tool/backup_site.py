@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import json
 import math
@@ -17,7 +18,7 @@ from socket import gethostname
 import pymysql
 import pytest
 from chroots import AFFORDED, WITH_MARIADB
-from database_chroot import Node, small, wait_for_end
+from database_chroot import ENVIRONMENT, Node, small, wait_for_end
 from scenario.formula import released
 from scenario.wait import until
 
@@ -26,7 +27,7 @@ from hadb_core.database import db_binlog
 
 PLACE = "/run/site/backup"
 SOCKET = "/run/mysqld/mysqld.sock"
-FORMAT_1 = "1c51678"
+FORMAT_1, FORMAT_2 = "1c51678", "0859e13"
 PATIENCE = 120
 
 any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
@@ -36,14 +37,15 @@ mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
 class Site(Node):
     """A cluster of one node, with the table ``shop.sold``."""
 
-    archiver = None
+    archiver, is_format_1, zone, inside = None, False, "", ()
 
     def build(self, template: Path, cluster: str = "nova-db", **settings) -> Site:
         self.shadowed = {}
         self.share, self.datadir = self.outside(PLACE), self.work / "dbmnt/mysql"
         self.program("findmnt", f"echo {uuid.uuid4()}")
         self.program(
-            "attrd_updater", '[ "$1" = --query ] && cat /run/told || echo "value=\\"$5\\"" >/run/told'
+            "attrd_updater",
+            '[ "$1" = --query ] && exec cat /run/told; [ "$3" != hadb-backup ] || echo "value=\\"$5\\"" >/run/told',
         )
         (self.work / "etc/backup.conf").write_text(
             f"directory={PLACE}\ncluster={cluster}\nnodes={gethostname()}\n"
@@ -54,9 +56,11 @@ class Site(Node):
         return self
 
     def _argv(self, argv):
-        """Run it with the files of `shadowed` mounted over the chroot's own."""
+        """Run it with the files of `shadowed` mounted over the chroot's own, in a time zone and a network."""
+        argv = ["env", f"TZ={self.zone}", *argv] if self.zone else argv
         mounts = "".join(f"mount --bind {ours} {path} && " for path, ours in self.shadowed.items())
-        return super()._argv(["sh", "-c", f'{mounts}exec "$@"', "sh", *argv] if mounts else argv)
+        argv = ["sh", "-c", f'{mounts}exec "$@"', "sh", *argv] if mounts else argv
+        return [*self.inside, *super()._argv(argv)]
 
     def close(self) -> None:
         self.stop_archiver()
@@ -72,10 +76,16 @@ class Site(Node):
         path.chmod(0o755)
 
     def use_release(self, commit: str) -> None:
-        paced = released.unpack(self.work / "run/released", commit) / "_utils/hadb_core/database/db_backup.py"
-        # At its own pace it needs a minute for an empty database.
-        paced.write_text(paced.read_text().replace("_SLOWEST = 10 ", "_SLOWEST = 10000 "))
-        self.formula = "/run/released"
+        formula = released.unpack(self.work / "run/released", commit)
+        self.formula, self.is_format_1 = "/run/released", commit == FORMAT_1
+        if self.is_format_1:
+            # At its own pace it needs a minute for an empty database.
+            paced = formula / "_utils/hadb_core/database/db_backup.py"
+            paced.write_text(paced.read_text().replace("_SLOWEST = 10 ", "_SLOWEST = 10000 "))
+
+    def upgrade(self) -> None:
+        self.stop_archiver()
+        self.formula, self.is_format_1 = "/mnt", False
 
     def set(self, logged: bool = True, **settings) -> None:
         wanted = small(self.flavour, max_connections=100, open_files_limit=1000)
@@ -115,6 +125,17 @@ class Site(Node):
     def log(self) -> str:
         return self.query("SHOW BINARY LOGS")[-1][0]
 
+    def fail(self, *statements: str) -> None:
+        """Run statements of which the last one fails."""
+        with pytest.raises(pymysql.Error):
+            self.query(*statements)
+
+    def last_commit(self) -> str:
+        """Return its GTID, or where MySQL has none its place."""
+        if self.flavour == "mariadb":
+            return self.query("SELECT @@gtid_binlog_pos")[0][0]
+        return "{}:{}".format(*self.query("SHOW BINARY LOGS")[-1])
+
     def purge(self) -> None:
         """Let all binlogs but the newest expire."""
 
@@ -128,7 +149,7 @@ class Site(Node):
         return self.call("dbbackup.make", PLACE, **how)["name"]
 
     def restore(self, until: int | str = "", **how) -> dict:
-        if until == "now" and self.formula != "/mnt":
+        if until == "now" and self.is_format_1:
             until = tick()
         return self.call("dbbackup.restore", PLACE, until=written(until), **{"replace": True, **how})
 
@@ -138,7 +159,7 @@ class Site(Node):
 
     def archive(self) -> None:
         """Have the archiver run, and wait until it has all that was written."""
-        if self.formula != "/mnt":
+        if self.is_format_1:
             fetch = self.call("dbbackup.follow", PLACE)
             reader = {"mariadb": "mariadb-binlog", "mysql": "mysqlbinlog"}[self.flavour]
             how = f"--no-defaults --read-from-remote-server --raw --to-last-log --user=root --socket={SOCKET}"
@@ -162,9 +183,28 @@ class Site(Node):
         return f"log-{(self.work / 'run/bin/findmnt').read_text().split()[-1]}-{restored}"
 
     def start_archiver(self) -> None:
-        service = ("env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-m", "hadb_core.backup.service")
+        service = (
+            "env",
+            f"PYTHONPATH={self.formula}/_utils",
+            "python3",
+            "-B",
+            "-m",
+            "hadb_core.backup.service",
+        )
         self.archiver = self.archiver or self.spawn(*service)
         assert self.archiver.poll() is None, (self.work / "spawned.log").read_text()
+
+    @contextlib.contextmanager
+    def running(self, *argv: str):
+        """Run one of hadb's services for a block, and kill it with all that it has started."""
+        service = subprocess.Popen(
+            self._argv(["env", "PYTHONPATH=/mnt/_utils", *argv]), env=ENVIRONMENT, start_new_session=True
+        )
+        try:
+            yield
+        finally:
+            os.killpg(service.pid, signal.SIGKILL)
+            service.wait()
 
     def stop_archiver(self) -> None:
         if self.archiver:

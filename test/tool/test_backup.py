@@ -149,7 +149,7 @@ def test_backup_and_binlogs_of_format_1_are_restored_to_a_moment(site):
     site.insert(5)
     site.archive()
     site.lose_volume()
-    site.formula = "/mnt"
+    site.upgrade()
     assert site.call("dbbackup.logged", PLACE, site.call("dbbackup.available", PLACE)[name]["log"])
     site.restore(moment)
     assert site.rows() == [1, 2, 3, 4]

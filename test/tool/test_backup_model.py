@@ -1,11 +1,13 @@
 """Random histories on a real server: a restore gives the model's rows, or is rightly refused and changes nothing.
 
-HADB_SEEDS=0-99 plays more of them, HADB_SUITE=sid on another server, HADB_RELEASE=1c51678 on a release's code.
+HADB_SEEDS=0-99 plays more of them, HADB_SUITE=sid on another server, HADB_RELEASE=0859e13 on a release's code.
 """
 
 from __future__ import annotations
 
+import contextlib
 import datetime
+import functools
 import os
 import random
 import re
@@ -15,19 +17,41 @@ import time
 from collections import Counter
 from typing import NamedTuple
 
+import pymysql
 import pytest
 from backup_site import Site, tick
 from database_chroot import Failed
 
 FIRST, LAST = map(int, os.environ.get("HADB_SEEDS", "0-2").split("-"))
 STEPS = 22
+WEIGHTS = {
+    **{"write": 8, "moment": 4, "backup": 2, "kill": 1, "tear": 1, "rotate": 2, "purge": 2},
+    **{"ddl": 2, "half_fail": 2, "large_row": 0.5, "temporary": 1.5, "zone": 1, "clock": 0.7},
+    **{"archiver": 2, "damage": 1.5, "restore": 4, "restore_shop": 2},
+}  # fmt: skip
+SET_UP = (
+    "CREATE TABLE shop.large (a LONGBLOB, b LONGBLOB)",
+    "CREATE TABLE shop.dated (made DATETIME, due TIMESTAMP NULL)",
+    "CREATE TABLE shop.old (id INT PRIMARY KEY) ENGINE=MyISAM",
+    "CREATE DATABASE other",
+    "CREATE TABLE other.steps (id INT PRIMARY KEY)",
+)
+TABLES = (
+    "SELECT table_name FROM information_schema.tables WHERE table_schema = 'shop' AND table_name <> 'large'"
+)
 
 
 class State(NamedTuple):
-    """The database at a moment. ``way`` is all that led there: (step, timeline, binlog)."""
+    """The database at a moment. ``way`` is all that led there: (step, timeline, binlog).
+
+    ``shop`` and ``other`` are all that clients saw in these databases, ``commit`` is the last one's name.
+    """
 
     rows: frozenset[int]
     way: tuple[tuple[int, str, str], ...]
+    shop: tuple = ()
+    other: tuple = ()
+    commit: str = ""
 
 
 class Model:
@@ -41,11 +65,11 @@ class Model:
         self.damaged: set = set()
         self.unarchived: set[tuple[str, str]] = set()
         self.kept_from, self.archiving, self.seen = 0.0, True, Counter()
+        self.session = None
 
     def play(self) -> None:
-        weights = {"write": 8, "moment": 4, "backup": 2, "kill": 1, "tear": 1, "rotate": 2, "purge": 2}
-        weights |= {"archiver": 2, "damage": 1.5, "restore": 4}
-        drawn = self.dice.choices(list(weights), list(weights.values()), k=STEPS)
+        self.site.query(*SET_UP)
+        drawn = self.dice.choices(list(WEIGHTS), list(WEIGHTS.values()), k=STEPS)
         for name in ("write", "backup", "moment", *drawn, "write", "restore"):
             print(name, sorted(self.now.rows))
             getattr(self, name)()
@@ -54,8 +78,18 @@ class Model:
     def note(self) -> None:
         self.step += 1
         where = self.site.timeline(), self.site.log()
-        self.now = self.now._replace(way=(*self.now.way, (self.step, *where)))
+        self.now = self.now._replace(way=(*self.now.way, (self.step, *where)), **self.picture())
         self.unarchived.add(where)
+
+    def picture(self) -> dict:
+        site, in_utc = self.site, "SET time_zone = '+00:00'"
+        tables = [
+            (name, Counter(site.query(in_utc, f"SELECT * FROM shop.{name}")))
+            for (name,) in sorted(site.query(TABLES))
+        ]
+        large = site.query("SELECT CRC32(a), CRC32(b) FROM shop.large")
+        accounts = site.query("SELECT user FROM mysql.user ORDER BY 1")
+        return {"shop": (tables, large), "other": (site.query("SELECT id FROM other.steps"), accounts)}
 
     def write(self) -> None:
         gone = set(self.dice.sample(sorted(self.now.rows), self.dice.randint(0, len(self.now.rows) // 2)))
@@ -63,14 +97,63 @@ class Model:
             f"SET binlog_format = {self.dice.choice(['ROW', 'MIXED'])}",
             "BEGIN",
             f"INSERT INTO shop.sold (id) VALUES ({self.step})",
+            f"INSERT INTO other.steps VALUES ({self.step})",
             *(f"DELETE FROM shop.sold WHERE id = {row}" for row in gone),
             "COMMIT",
             self.dice.choice(["DO 1", f"CREATE TABLE shop.t{self.step} AS SELECT id FROM shop.sold"]),
         )
         self.now = self.now._replace(rows=self.now.rows - gone | {self.step})
 
+    def ddl(self) -> None:
+        name = f"shop.d{self.step}"
+        self.site.query(
+            f"CREATE TABLE {name} (id INT PRIMARY KEY)",
+            f"INSERT INTO {name} VALUES (1), (2)",
+            f"ALTER TABLE {name} ADD note INT DEFAULT 7, ADD KEY (note)",
+            self.dice.choice([f"RENAME TABLE {name} TO {name}r", f"TRUNCATE {name}", f"DROP TABLE {name}"]),
+        )
+
+    def half_fail(self) -> None:
+        step = self.step
+        self.site.fail(
+            *self.dice.choice(
+                [
+                    (f"CREATE TABLE shop.h{step} (id INT)", f"DROP TABLE shop.h{step}, shop.nope"),
+                    (f"CREATE USER u{step}", f"DROP USER u{step}, nobody"),
+                    (f"CREATE USER u{step}", f"CREATE USER v{step}, u{step}"),
+                    ("SET binlog_format = MIXED", f"INSERT INTO shop.old VALUES ({step}), ({step})"),
+                ]
+            )
+        )
+
+    def large_row(self) -> None:
+        half = f"REPEAT('{self.step:02}', 5000000)"
+        self.site.query("TRUNCATE shop.large", f"INSERT INTO shop.large VALUES ({half}, {half})")
+
+    def temporary(self) -> None:
+        """Read a temporary table that may be older than the last backup."""
+        with contextlib.suppress(AttributeError, pymysql.OperationalError, pymysql.InterfaceError):
+            self.session.query(f"INSERT INTO shop.old SELECT {self.step} + id FROM other.batch")
+        self.session = self.site.connect()
+        self.session.query("CREATE TEMPORARY TABLE other.batch AS SELECT 1000 AS id")
+
+    def zone(self) -> None:
+        """Only this server is in that zone: a restore runs in UTC."""
+        self.site.zone = self.dice.choice(["CET-1", "IST-5:30"])
+        self.site.restart()
+        self.site.zone = ""
+        self.site.query("INSERT INTO shop.dated VALUES (NOW(), '2026-01-31 14:05:00')")
+
+    def clock(self) -> None:
+        wrong = int(time.time()) + self.dice.choice([3600, 86400, -3600])
+        self.site.query(f"SET timestamp = {wrong}", f"INSERT INTO other.steps VALUES ({self.step})")
+        self.seen["jumps"] += 1
+
     def moment(self) -> None:
-        self.moments[tick()] = self.now
+        # A commit of its own, so that the moment has a name too.
+        self.site.query(f"INSERT INTO other.steps VALUES ({self.step})")
+        self.note()
+        self.moments[tick()] = self.now._replace(commit=self.site.last_commit())
 
     def backup(self) -> None:
         keep = self.dice.choice([1, 2, 7])
@@ -130,32 +213,58 @@ class Model:
 
     def restore(self) -> None:
         self.catch_up()
+        logs = self.on_volume()
+        if reached := self.attempt(self.site.restore):
+            done, wanted = reached
+            assert self.site.rows() == sorted(wanted.rows)
+            assert self.picture() == {"shop": wanted.shop, "other": wanted.other}
+            shutil.rmtree(self.site.outside(done["old"]))
+            self.now, self.unarchived = wanted, self.unarchived - logs
+            self.seen["restored"] += 1
+
+    def restore_shop(self) -> None:
+        self.catch_up()
+        if reached := self.attempt(functools.partial(self.site.restore_databases, "shop")):
+            _, wanted = reached
+            assert self.picture() == {"shop": wanted.shop, "other": self.now.other}
+            # The load may have filled a binlog.
+            passed = sorted(one for one in self.on_volume() if one > self.now.way[-1][1:])
+            self.now = self.now._replace(
+                rows=wanted.rows, way=(*self.now.way, *((self.step, *one) for one in passed))
+            )
+            self.unarchived.update(passed)
+            self.seen["restored one"] += 1
+
+    def attempt(self, restore) -> tuple[dict, State] | None:
+        """Return the answer of a restore and the state that it was asked for, or nothing where it rightly refuses."""
         target = self.dice.choice(["now", "now", "backup", *[self.dice.choice(list(self.moments))] * 4])
         name = self.dice.choice(list(self.backups)) if target == "backup" else ""
         wanted = self.backups[name][1] if name else self.moments.get(target, self.now)
-        before, logs = self.identity(), self.on_volume()
-        print(" ", target, name)
+        until = wanted.commit if target in self.moments and self.dice.random() < 0.3 else target
+        before = self.identity()
+        print(" ", target, until, name)
         try:
-            done = self.site.restore("" if name else target, name=name)
+            return restore("" if name else until, name=name), wanted
         except Failed as refusal:
             print(" ", refusal)
-            assert self.has_reason(name, target, wanted), refusal
+            is_in_doubt = (
+                self.seen["jumps"] and until in self.moments and "does not show where" in str(refusal)
+            )
+            # Without a GTID, a place in a binlog may be on several timelines.
+            is_in_doubt |= self.site.flavour == "mysql" and "several timelines" in str(refusal)
+            assert is_in_doubt or self.has_reason(name, target, wanted), refusal
             assert self.identity() == before, "it refused, and changed something"
             self.seen["refused"] += 1
             if offered := re.search(r"until='([^']+)'", str(refusal)):
                 self.accept(int(datetime.datetime.fromisoformat(offered[1]).timestamp()))
-            return
-        assert self.site.rows() == sorted(wanted.rows)
-        shutil.rmtree(self.site.outside(done["old"]))
-        self.now, self.unarchived = wanted, self.unarchived - logs
-        self.seen["restored"] += 1
+        return None
 
     def accept(self, moment: int) -> None:
-        """The last moment that a refusal names can be reached, unless the backup is damaged too."""
+        """The last moment that a refusal names can be reached, unless the backup is damaged too, or dates are wrong."""
         try:
             self.site.restore(moment, test=True)
         except Failed as refusal:
-            assert any(isinstance(one, str) for one in self.damaged), refusal
+            assert self.seen["jumps"] or any(isinstance(one, str) for one in self.damaged), refusal
 
     def identity(self) -> tuple:
         return self.site.rows(), self.site.log(), sorted((self.site.work / "dbmnt").iterdir())

@@ -7,7 +7,7 @@ Each byte has its fixed place in the copy, so it does no harm that two copy at o
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -35,8 +35,11 @@ class Archiver:
         self._copies: dict[Path, binlog.Scan] = {}
         self._recorded = ("", share.Archived())
 
-    def catch_up(self, instance: Instance) -> None:
+    def catch_up(self, instance: Instance, omissions: Sequence[str] = ()) -> None:
         """Archive all that an instance had written when it was looked at, and record that.
+
+        omissions
+            The settings by which its server leaves commits out.
 
         Raises OSError or HadbError where that fails; a later call goes on.
         """
@@ -55,6 +58,9 @@ class Archiver:
         if (name, archived.position) != (timeline, before.position) or abs(
             archived.through - before.through
         ) >= _IDLE:
+            earlier = before if name == timeline else share.recorded(self._directory, name)
+            omitted = dict(earlier.omitted) | dict.fromkeys(omissions, instance.at)
+            archived = archived._replace(omitted=tuple(omitted.items()))
             share.record(self._directory, name, instance.history, archived)
             self._recorded = name, archived
 

@@ -6,10 +6,12 @@ tools decode the rest, but cannot tell a transaction that a crash tore from a co
 
 from __future__ import annotations
 
+import contextlib
 import math
 import os
 import re
 import struct
+import uuid
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -23,7 +25,8 @@ _HEADER = struct.Struct("<IBIIIH")  # time, type, server id, size, end position,
 _IN_USE = 21  # offset of the flag that the server clears when it closes the file
 _QUERY, _STOP, _ROTATE, _FORMAT, _INCIDENT = 2, 3, 4, 15, 26
 _GTID, _GTID_LIST, _ENCRYPTION, _COMPRESSED_QUERY = 162, 163, 164, 165
-_MYSQL_GTIDS = (33, 34, 42)
+_MYSQL_GTID, _MYSQL_GTIDS = 33, (33, 34, 42)
+_ANNOTATION, _MYSQL_ANNOTATION = 160, 29  # the statement that has changed the rows which follow
 _COMMITS = (16, 38, 40)  # XID, XA PREPARE, a compressed transaction
 _CHUNK = 1 << 20
 # A `~` marks the second copy that backup format 1 kept of a log while it was fetched again.
@@ -40,6 +43,23 @@ class Position(NamedTuple):
     offset: int
 
 
+class Segment(NamedTuple):
+    """Whole transactions of one binlog, from an offset to another."""
+
+    path: Path
+    start: int
+    end: int
+
+
+class Commit(NamedTuple):
+    """A transaction; ``name`` is its GTID, or without one its file and the offset behind it."""
+
+    name: str
+    start: int
+    end: int
+    time: int
+
+
 @dataclass
 class Scan:
     """What was read of a file.
@@ -49,7 +69,9 @@ class Scan:
     closed
         The file says that nothing follows in it.
     stopped
-        What follows ``end`` is at or after the time that was asked for.
+        The date of what follows ``end``, where that is at or after the time that was asked for; else 0.
+    behind
+        How many seconds its last transaction is dated before what precedes it; ``None`` without one.
     fault
         Why nothing behind ``end`` can be trusted. A torn end is no fault.
     before, after
@@ -60,7 +82,8 @@ class Scan:
     end: int = 0
     time: int = 0
     closed: bool = False
-    stopped: bool = False
+    stopped: int = 0
+    behind: int | None = None
     fault: str = ""
     before: Gtids | None = None
     after: Gtids | None = None
@@ -157,13 +180,61 @@ def scan(path: Path, *, resume: int = 0, since: int = 0, until: float = math.inf
         try:
             for opening, last, time in _units(_events(file, _summed(first))):
                 if time >= until and last.end > since:
-                    found.stopped = True
+                    found.stopped = time
                     break
                 _take(found, opening)
+                if opening is not last and last.end > since:
+                    found.behind = max(found.time, _HEADER.unpack_from(first, len(_MAGIC))[0]) - time
                 found.end, found.time = last.end, max(found.time, time)
         except _Damaged as damage:
             found.fault = f"{damage} behind offset {found.end}"
     return found
+
+
+def commits(path: Path, start: int = 0) -> Iterator[Commit]:
+    """Yield the transactions of a binlog from an offset on, as far as it is intact."""
+    with contextlib.suppress(_Damaged, FileNotFoundError), untrusted.opened(path) as file:
+        first = head_of(file)
+        at = file.seek(max(start, len(first)))
+        for opening, last, time in _units(_events(file, _summed(first))) if first else ():
+            if opening is not last:
+                yield Commit(_gtid(opening) or f"{path.name.rstrip('~')}:{last.end}", at, last.end, time)
+            at = last.end
+
+
+def statements(segment: Segment) -> Iterator[str]:
+    """Yield the statements in a segment; of a large one the beginning."""
+    with untrusted.opened(segment.path) as file:
+        first = head_of(file)
+        file.seek(max(segment.start, len(first)))
+        for event in _events(file, _summed(first)):
+            if (text := _statement(event)) not in (b"", b"BEGIN", b"COMMIT"):
+                yield text.decode(errors="replace")
+            if event.end >= segment.end:
+                return
+
+
+def _gtid(event: _Event) -> str:
+    if event.kind == _GTID:
+        sequence, domain = struct.unpack_from("<QI", event.body)
+        return f"{domain}-{event.server}-{sequence}"
+    if event.kind == _MYSQL_GTID:
+        source, sequence = struct.unpack_from("<x16sQ", event.body)
+        return f"{uuid.UUID(bytes=source)}:{sequence}"
+    return ""
+
+
+def _statement(event: _Event) -> bytes:
+    if event.kind in (_ANNOTATION, _MYSQL_ANNOTATION):
+        return event.body[event.kind == _MYSQL_ANNOTATION :]
+    if event.kind not in (_QUERY, _COMPRESSED_QUERY):
+        return b""
+    _, _, database, _, variables = struct.unpack_from("<IiBHH", event.body)
+    text = event.body[14 + variables + database :]
+    # A compressed one begins with how many bytes its length has, and that length.
+    return (
+        text if event.kind == _QUERY else zlib.decompressobj().decompress(text[1 + (text[0] & 7) :], _CHUNK)
+    )
 
 
 def _take(found: Scan, event: _Event) -> None:

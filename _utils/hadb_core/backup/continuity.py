@@ -4,24 +4,16 @@ from __future__ import annotations
 
 import functools
 import math
+import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple
 
-from hadb_core.backup import binlog, share
-from hadb_core.backup.binlog import Position, Scan
+from hadb_core.backup import binlog, commits, share
+from hadb_core.backup.binlog import Commit, Position, Scan, Segment
 from hadb_core.backup.instance import Instance
 from hadb_core.backup.timelines import Leg
-
-
-class Segment(NamedTuple):
-    """Whole transactions of one binlog, from an offset to another."""
-
-    path: Path
-    start: int
-    end: int
 
 
 @dataclass
@@ -32,12 +24,15 @@ class Stretch:
         All commits before this time are in ``segments``.
     hole
         Why it ends before binlogs that are known to have been written.
+    doubt
+        Why the dates of commits do not show where the time is that it was to end at.
     """
 
     end: Position
     through: float = 0.0
     hole: str = ""
     segments: list[Segment] = field(default_factory=list)
+    doubt: commits.Doubt | None = None
 
 
 class Logs:
@@ -57,14 +52,11 @@ class Logs:
         sealed
             The archiver has closed the copies of binlogs that a crash left open. That of format 1 did not.
         """
-        own = self._instance.logs if self._instance and self._instance.timeline.name == leg.timeline else []
-        own = [path for path in own if path.exists() and not binlog.is_encrypted(path)]
-        copies: dict[int, list[Path]] = defaultdict(list)
-        for path in (*self._catalog.logs(leg.timeline), *own):
-            copies[binlog.number(path.name)].append(path)
+        own, now = self._own(leg.timeline), time.time()
+        copies = self._copies(leg.timeline, own)
         archived = self._catalog.archived.get(leg.timeline, share.Archived())
         goal = leg.stop or max(archived.position, Position(max(copies, default=0), 0))
-        found, previous = Stretch(leg.start), None
+        found, previous, behind = Stretch(leg.start), None, 0
         for number in range(leg.start.number, goal.number + 1) if leg.stop != leg.start else ():
             start = leg.start.offset if number == leg.start.number else 0
             log = _best(
@@ -79,18 +71,56 @@ class Logs:
             end = min(log.end, goal.offset) if leg.stop and number == goal.number else log.end
             if end > start:
                 found.segments.append(Segment(log.path, start, end))
-                found.end, found.through = Position(number, end), max(found.through, log.time)
+                found.end = Position(number, end)
+                found.through = max(found.through, log.time if log.time <= now else 0)
+            behind = behind if log.behind is None else log.behind
             if log.stopped:
-                found.through = until
-                return found
+                following = self._following(leg.timeline, log, until)
+                found.through, found.doubt = until, commits.stopped_early(following, log.stopped, until, now)
+                break
             if found.end >= archived.position:
                 found.through = max(found.through, archived.through)
             previous = log
+        if (
+            until < math.inf
+            and not found.doubt
+            and behind > commits.SLACK
+            and (last := commits.last(found.segments))
+        ):
+            found.doubt = commits.Doubt(last, "before the commits that it follows")
+        if found.through == until:
+            return found
         if previous and (found.end < goal or (previous.fault and not leg.stop)):
             found.hole = f"{previous.path} {previous.fault or f'ends at offset {previous.end}, too early'}"
         elif own and self._instance and binlog.number(own[-1].name) == goal.number:
             found.through = max(found.through, self._instance.at)
         return found
+
+    def paths(self, timeline: str) -> list[Path]:
+        """Return the longest copy of each binlog of a timeline, in order."""
+        copies = self._copies(timeline, self._own(timeline))
+        return [
+            max(reversed(copies[number]), key=lambda path: path.stat().st_size) for number in sorted(copies)
+        ]
+
+    def _following(self, timeline: str, log: Scan, until: float) -> Iterator[Commit]:
+        """Yield the commits behind a scan's end, through the first later binlog that ends after a time."""
+        yield from binlog.commits(log.path, log.end)
+        for path in self.paths(timeline):
+            if binlog.number(path.name) > binlog.number(log.path.name):
+                yield from binlog.commits(path)
+                if binlog.glance(path).time >= until:
+                    return
+
+    def _own(self, timeline: str) -> list[Path]:
+        own = self._instance.logs if self._instance and self._instance.timeline.name == timeline else []
+        return [path for path in own if path.exists() and not binlog.is_encrypted(path)]
+
+    def _copies(self, timeline: str, own: list[Path]) -> dict[int, list[Path]]:
+        copies: dict[int, list[Path]] = defaultdict(list)
+        for path in (*self._catalog.logs(timeline), *own):
+            copies[binlog.number(path.name)].append(path)
+        return copies
 
 
 def _best(copies: Iterable[Path], read: Callable[[Path], Scan]) -> Scan | None:

@@ -3,18 +3,27 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from hadb_core.backup.timelines import told
 from hadb_core.findings import Finding, finding
 
 LAG = 30  # s
 OVERDUE = 36 * 3600  # s: a day, and half of one for a backup that takes its time
+OFFSITE_OVERDUE = 6 * 3600  # s beyond the interval, for a night's backup over a slow line
 UNLOGGED = finding(
     "binlog-off",
     "the server writes no binary log yet",
     "`salt-run hadb.pending apply=True`, or `hadb:backup:log: false`",
 )
 _BACKUP = "`salt-run hadb.backup`"
+
+
+class Offsite(NamedTuple):
+    """When the newest copy off the site was begun (0: there is none), and why the last attempt failed."""
+
+    copied: float = 0.0
+    failure: str = ""
 
 
 @dataclass
@@ -29,6 +38,10 @@ class Health:
         Why binlogs do not lead from a backup to the present.
     unlogged
         Binlogs are to be archived, and the server writes none.
+    omissions
+        The settings by which it leaves commits out of them.
+    offsite, offsite_every
+        ``None`` without a restic repository, and the seconds between two copies.
     """
 
     through: float
@@ -37,6 +50,9 @@ class Health:
     failure: str = ""
     hole: str = ""
     unlogged: bool = False
+    omissions: tuple[str, ...] = ()
+    offsite: Offsite | None = None
+    offsite_every: int = 0
 
 
 def verdict(health: Health, directory: str, now: float) -> Finding | None:
@@ -61,6 +77,25 @@ def verdict(health: Health, directory: str, now: float) -> Finding | None:
     if health.hole:
         found = f"point-in-time recovery does not reach the present: {health.hole}"
         return finding("archive-hole", found, _BACKUP)
+    if health.omissions:
+        found = f"the binlog lacks commits, which no restore can replay: {', '.join(health.omissions)}"
+        remedy = f"change hadb:database:settings, `salt-run hadb.pending apply=True`, then {_BACKUP}"
+        return finding("binlog-filtered", found, remedy)
+    return _of_offsite(health.offsite, health.offsite_every, now) if health.offsite else None
+
+
+def _of_offsite(offsite: Offsite, every: int, now: float) -> Finding | None:
+    newest = (
+        f"the newest copy off the site is of {told(offsite.copied)}"
+        if offsite.copied
+        else "there is no copy off the site yet"
+    )
+    if offsite.failure:
+        return finding(
+            "offsite-failed", f"{newest}: {offsite.failure}", "fix that, then `salt-run hadb.offsite`"
+        )
+    if now - offsite.copied > every + OFFSITE_OVERDUE:
+        return finding("offsite-late", newest, "`salt-run hadb.offsite`")
     return None
 
 
@@ -74,4 +109,8 @@ def gauges(health: Health, now: float) -> dict[str, tuple[float | None, str]]:
         "backup_failed": (bool(health.failure), "Whether the last backup failed."),
         "backup_timestamp_seconds": (health.made or None, "When the newest verified backup was made."),
         "archive_timestamp_seconds": (health.through, "When the binlog archive last had every commit."),
+        "offsite_timestamp_seconds": (
+            health.offsite.copied if health.offsite else None,
+            "When the newest copy off the site was begun; 0: there is none.",
+        ),
     }

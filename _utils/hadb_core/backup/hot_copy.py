@@ -104,8 +104,13 @@ def position(run_all: RunAll, flavour: str, copy: Path) -> dict[str, Any]:
     if flavour == "mysql":
         (found,) = db_client.query(run_all, _CLONED, trial.SOCKET)
         return found if found["file"] else {}
-    words = next(filter(None, (files.read(copy / name) for name in _POSITION)), "").split()
+    words = binlog_info(copy).split()
     return {"file": words[0], "position": int(words[1])} if len(words) > 1 else {}
+
+
+def binlog_info(copy: Path) -> str:
+    """Return the binlog's name, offset and GTIDs at which mariadb-backup has made a copy."""
+    return next(filter(None, (files.read(copy / name) for name in _POSITION)), "")
 
 
 class _Guard(threading.Thread):

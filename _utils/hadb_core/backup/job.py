@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import sys
 from pathlib import Path
 from typing import Any
 
-from hadb_core.backup import attempts, instance, making, progress, settings, trial
+from hadb_core.backup import attempts, instance, making, progress, settings, side, trial
 from hadb_core.effects import db_client, turn
-from hadb_core.errors import HadbError
+from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, directly
 
 _VERSION = "SELECT JSON_OBJECT('version', VERSION());\n"
@@ -27,8 +28,13 @@ def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> di
 
 
 def main() -> None:
-    """Back up the database if it runs on this node."""
+    """Remove a copy whose server has ended, and back up the database if it runs on this node."""
     site = settings.read()
+    # Without the turn, a copy may just be in the making.
+    with contextlib.suppress(Refused):
+        turn.take(Path(settings.LOCK), within=0)
+        if not trial.is_running(side.DIRECTORY):
+            side.remove()
     if not site.server():
         print("skipped: the database does not run on this node")
         return

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import contextlib
 import math
+import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from hadb_core.backup import continuity, instance, manifest, settings, share, timelines
-from hadb_core.backup.binlog import Position
+from hadb_core import files
+from hadb_core.backup import commits, continuity, instance, manifest, settings, share, timelines
+from hadb_core.backup.binlog import Position, Segment
 from hadb_core.backup.instance import Instance, Volume
 from hadb_core.backup.settings import Settings
 from hadb_core.backup.timelines import Backup, Timeline, told
+from hadb_core.database import db_binlog, db_config
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 
@@ -21,14 +24,15 @@ _LIST = "`salt-run hadb.backup test=True` lists what can be restored"
 
 
 class Route(NamedTuple):
-    """A backup, the binlogs to replay on it, and where and when they end. ``hole``: why not later."""
+    """A backup, the binlogs to replay on it, and where and when they end; the rest as of a stretch."""
 
     backup: Backup
-    segments: list[continuity.Segment]
+    segments: list[Segment]
     timeline: str
     end: Position | None
     through: float
     hole: str = ""
+    doubt: commits.Doubt | None = None
 
 
 class Window(NamedTuple):
@@ -58,8 +62,8 @@ class Recovery:
         self.history = {**catalog.history, **(here.history if here else {})}
         self.skipped = dict(catalog.unreadable)
 
-    def choose(self, name: str, until: float | None, accept: Callable[[Route], object]) -> Route:
-        """Return the route to a moment; without one, that of a backup alone.
+    def choose(self, name: str, until: float | str | None, accept: Callable[[Route], object]) -> Route:
+        """Return the route to a moment, or through a commit; without either, that of a backup alone.
 
         name
             Of the backup to begin with; default: the newest that leads there.
@@ -71,7 +75,10 @@ class Recovery:
         if name and name not in self.catalog.backups:
             why = f": {self.skipped[name]}" if name in self.skipped else ""
             raise Refused(f"{self.catalog.directory} has no usable backup {name}{why}", _LIST)
-        routes = self._to(until, name) if until else iter([self._alone(name)])
+        if isinstance(until, str):
+            routes = self._through(until, name)
+        else:
+            routes = self._to(until, name) if until else iter([self._alone(name)])
         for route in routes:
             try:
                 accept(route)
@@ -140,6 +147,34 @@ class Recovery:
             return self._route(logs, backup, timeline, LATEST).hole
         return "no backup was made since the binlog was reset"
 
+    def report(self, route: Route, until: float | str | None, warnings: list[str]) -> dict[str, Any]:
+        """Return what every kind of restore answers of its route."""
+        omissions = self._omissions(route) if until else []
+        lacking = f"the binlog lacks the commits that {', '.join(omissions)} left out: that data is as in the backup"
+        return {
+            "name": route.backup.name,
+            "origin": route.backup.origin,
+            "through": route.through,
+            "latest": not isinstance(until, str) and self.is_live(route) and not omissions,
+            "incomplete": bool(omissions),
+            "warnings": [
+                *(f"{name} is skipped: {why}" for name, why in self.skipped.items()),
+                *([lacking] if omissions else []),
+                *warnings,
+            ],
+        }
+
+    def _omissions(self, route: Route) -> list[str]:
+        """Return the settings that have kept commits out of the binlogs of a route."""
+        # Releases before 1.1 recorded none, so the option file stands in.
+        found = db_binlog.omissions(db_config.of_server(files.read(self.site.config) or ""))
+        for one in timelines.ancestry(
+            self.history, self.history.get(route.timeline, timelines.by_name(route.timeline))
+        ):
+            omitted = self.catalog.archived.get(one.name, share.Archived()).omitted
+            found += [setting for setting, seen in omitted if seen >= route.backup.copied]
+        return sorted(set(found))
+
     def origin(self, moment: float = LATEST) -> str:
         """Return the volume whose backups are meant where none is named.
 
@@ -177,7 +212,42 @@ class Recovery:
             )
         return Route(found[0], [], found[0].timeline, found[0].position, found[0].copied)
 
+    def _through(self, commit: str, name: str) -> Iterator[Route]:
+        backups = [self.catalog.backups[name]] if name else list(self.catalog.backups.values())
+        filesystem = self._origin_of(backups[0], LATEST) if name else self.origin()
+        logs, seen = (
+            continuity.Logs(self.catalog, self.instance),
+            timelines.seen(self.history, filesystem, LATEST),
+        )
+        every = {one.name for timeline in seen for one in timelines.ancestry(self.history, timeline)}
+        hits = {one: hit for one in sorted(every) if (hit := commits.find(logs.paths(one), commit))}
+        if not hits:
+            raise Refused(f"no binlog has a commit {commit}{self._skipped()}", _LIST)
+        if len(hits) > 1:
+            # Before 1.1 each restore began the GTIDs again.
+            dates = " and ".join(told(found.time) for _, found in hits.values())
+            raise Refused(f"several timelines have a commit {commit}, of {dates}", "write a time instead")
+        ((timeline, (position, found)),) = hits.items()
+        # As if a restore had forked there.
+        target = Timeline("", parent=timeline, fork=position)
+        bases = timelines.bases(self.history, backups, target, LATEST)
+        if not bases:
+            source = f"backup {name}" if name else "any backup"
+            raise Refused(f"no binlogs lead from {source} to commit {commit}{self._skipped()}", _LIST)
+        for backup in bases:
+            route = self._along(logs, backup, timelines.legs(self.history, backup, target)[:-1], LATEST)
+            if route.hole:
+                raise Refused(
+                    f"commit {commit} cannot be reached: {route.hole}{self._skipped()}", _nearest(route)
+                )
+            yield route._replace(through=found.time)
+
     def _to(self, until: float, name: str) -> Iterator[Route]:
+        if time.time() + commits.SLACK < until < LATEST:
+            raise Refused(
+                f"{told(until)} is in the future: it is {told(time.time())}",
+                "check the time zone, or write until=now",
+            )
         backups = [self.catalog.backups[name]] if name else list(self.catalog.backups.values())
         filesystem = self._origin_of(backups[0], until) if name else self.origin(until)
         target = next(iter(timelines.seen(self.history, filesystem, until)), None)
@@ -196,9 +266,16 @@ class Recovery:
             if not is_all and (route.through < until or route.timeline != target.name):
                 raise Refused(
                     f"{when} cannot be reached: {route.hole or 'the binlog archive ends before'}{self._skipped()}",
-                    _instead(route.through)
-                    if int(route.through) >= backup.copied
-                    else f"leave `until` out, which restores backup {backup.name} alone",
+                    _nearest(route),
+                )
+            if route.doubt:
+                commit, why = route.doubt
+                before = commits.last(route.segments, but=commit)
+                raise Refused(
+                    f"the binlog does not show where {when} is: "
+                    f"commit {commit.name} is dated {told(commit.time)}, {why}",
+                    f"until={commit.name} goes through that commit"
+                    + (f", until={before.name} stops before the dates go wrong" if before else ""),
                 )
             yield route
 
@@ -215,12 +292,16 @@ class Recovery:
         )
 
     def _route(self, logs: continuity.Logs, backup: Backup, target: Timeline, until: float) -> Route:
+        return self._along(logs, backup, timelines.legs(self.history, backup, target), until)
+
+    def _along(self, logs: continuity.Logs, backup: Backup, legs: list[timelines.Leg], until: float) -> Route:
         route = Route(backup, [], backup.timeline, backup.position, backup.copied)
-        for leg in timelines.legs(self.history, backup, target):
+        for leg in legs:
             got = logs.follow(leg, LATEST if leg.stop else until, sealed="format" in backup.about)
-            began = self.history.get(leg.timeline, target).began
+            began = self.history.get(leg.timeline, timelines.by_name(leg.timeline)).began
             through = max(got.through, backup.copied, began)
-            route = Route(backup, route.segments + got.segments, leg.timeline, got.end, through, got.hole)
+            segments = route.segments + got.segments
+            route = Route(backup, segments, leg.timeline, got.end, through, got.hole, got.doubt)
             if got.hole:
                 break
         return route
@@ -233,6 +314,17 @@ def of(run_all: RunAll, directory: str, datadir: str, *, note: bool) -> Recovery
     """Read a backup directory and a data directory; ``note`` as for ``instance.look``."""
     catalog, volume = share.catalog(directory), instance.stopped(run_all, datadir)
     return Recovery(catalog, settings.read(), volume, instance.look(volume, catalog, note=note))
+
+
+def _nearest(route: Route) -> str:
+    """Return what can be restored where a route ends too early."""
+    last = commits.last(route.segments)
+    whole_seconds = (
+        _instead(route.through)
+        if int(route.through) >= route.backup.copied
+        else f"leave `until` out, which restores backup {route.backup.name} alone"
+    )
+    return whole_seconds + (f"; until={last.name} has all that is there" if last else "")
 
 
 def _instead(moment: float) -> str:

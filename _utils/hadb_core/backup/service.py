@@ -9,14 +9,24 @@ import dataclasses
 import time
 
 from hadb_core import notices
-from hadb_core.backup import archive, attempts, health, instance, recovery, settings, share
+from hadb_core.backup import (
+    archive,
+    attempts,
+    health,
+    instance,
+    offsite,
+    omissions,
+    recovery,
+    settings,
+    share,
+)
 from hadb_core.effects import daemon, places
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import directly
 
 _TICK = 1  # s
 _REPUBLISH = 10  # s; Pacemaker forgets attributes when it restarts
-_HOLE = 10  # s between two looks at a hole
+_HOLE = 10  # s between two looks at a hole, and at the copy off the site
 _SURVEY = 300  # s between two looks at the whole backup directory
 
 
@@ -31,7 +41,9 @@ class Watch:
         """Work for ever."""
         while True:
             if server := self._site.server():
-                known = self.health = self.health or health.Health(time.time())
+                known = self.health = self.health or health.Health(
+                    time.time(), offsite_every=self._site.offsite_every
+                )
                 try:
                     volume = instance.running(directly, self._site.socket)
                     while server == places.socket_made(self._site.socket):
@@ -46,6 +58,8 @@ class Watch:
         """Survey the backup directory, and archive until it or the server may have changed."""
         site, attempt = self._site, attempts.last(volume.datadir)
         known.failure, known.unlogged = attempt.get("error", ""), site.log and not volume.basename
+        is_archived = site.log and bool(volume.basename)
+        known.omissions = tuple(omissions.of_server(directly, site.socket)) if is_archived else ()
         catalog = share.catalog(site.directory)
         archiver, surveyed = archive.Archiver(directly, catalog.directory, site.socket), ""
         for tick in range(_SURVEY // _TICK):
@@ -54,14 +68,16 @@ class Watch:
                 return
             if not here:
                 raise HadbError(f"{volume.datadir} holds no instance")
-            if site.log and volume.basename:
+            if is_archived:
                 share.refuse_unmounted(site.directory)
-                archiver.catch_up(here)
+                archiver.catch_up(here, known.omissions)
             known.through, known.error = here.at, ""
             # A restore archives the end of the old timeline only after the new one has begun.
             if surveyed != here.timeline.name or (known.hole and tick % _HOLE == 0):
                 surveyed = here.timeline.name
                 self._survey(here, known)
+            if site.offsite_every and tick % _HOLE == 0:
+                known.offsite = offsite.last(catalog.directory, volume.filesystem)
             time.sleep(_TICK)
 
     def _survey(self, here: instance.Instance, known: health.Health) -> None:
@@ -85,7 +101,8 @@ def main() -> None:
         said = notices.written(health.verdict(known, site.directory, now) if known else None)
         if said != before:
             print(before := said, flush=True)
-        reporter.publish({notices.BACKUP: said})
+        copied = {notices.OFFSITE: f"{known.offsite.copied:.0f}" if known and known.offsite else ""}
+        reporter.publish({notices.BACKUP: said} | (copied if site.offsite_every else {}))
         reporter.export(health.gauges(known, now) if known else {})
 
 

@@ -15,7 +15,7 @@ LOCK = "/run/hadb-backup.lock"  # one backup or restore at a time
 
 
 class Settings(NamedTuple):
-    """Without ``directory`` the site has no backups."""
+    """Without ``directory`` the site has no backups, without ``offsite_every`` no restic repository."""
 
     directory: str = ""
     cluster: str = ""
@@ -26,6 +26,7 @@ class Settings(NamedTuple):
     keep: int = 7
     config: str = CONFIG
     datadir: str = ""
+    offsite_every: int = 0
 
     def server(self) -> int:
         """Return what tells the cluster's server on this node from an earlier one; 0 where there is none.
@@ -49,4 +50,5 @@ def read() -> Settings:
         int(said.get("keep", 7)),
         said.get("config", CONFIG),
         said.get("datadir", ""),
+        int(said.get("offsite_every", 0)),
     )

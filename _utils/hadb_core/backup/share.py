@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from hadb_core import files
 from hadb_core.backup import binlog, manifest, records, timelines
@@ -23,10 +23,15 @@ PATIENCE = 30  # s
 
 
 class Archived(NamedTuple):
-    """The archiver's word: all commits before ``through`` are in the archive, which ends at ``position``."""
+    """The archiver's word: all commits before ``through`` are in the archive, which ends at ``position``.
+
+    omitted
+        But for those that these settings kept out of the binlog; with each, when it was last in force.
+    """
 
     through: float = 0.0
     position: binlog.Position = binlog.Position(0, 0)
+    omitted: tuple[tuple[str, float], ...] = ()
 
 
 @dataclass
@@ -70,6 +75,13 @@ def record(directory: Path, timeline: str, history: timelines.History, archived:
     """Record how far a timeline is archived."""
     said = {"timeline": timeline, **archived._asdict(), "history": timelines.dumped(history)}
     records.write(record_of(directory, timeline), said)
+
+
+def recorded(directory: Path, timeline: str) -> Archived:
+    """Return what :func:`record` has written; nothing where it cannot be read."""
+    with contextlib.suppress(FileNotFoundError, ValueError, KeyError):
+        return _archived(records.read(record_of(directory, timeline)))
+    return Archived()
 
 
 def refuse_unmounted(directory: str) -> None:
@@ -126,7 +138,12 @@ def _add(found: Catalog, path: Path) -> None:
     elif path.match("timeline-*.json"):
         said = records.read(path)
         found.history.update(timelines.loaded(said["history"]))
-        found.archived[said["timeline"]] = Archived(said["through"], binlog.Position(*said["position"]))
+        found.archived[said["timeline"]] = _archived(said)
+
+
+def _archived(said: dict[str, Any]) -> Archived:
+    omitted = tuple((setting, seen) for setting, seen in said.get("omitted", ()))
+    return Archived(said["through"], binlog.Position(*said["position"]), omitted)
 
 
 def _entries(folder: Path) -> list[Path]:

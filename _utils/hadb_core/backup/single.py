@@ -28,6 +28,21 @@ _OPEN_TRANSACTIONS = (
 )
 
 
+def names(written: object, known: Collection[str]) -> list[str]:
+    """Return the databases that an operator means by a list, or by names with commas; a name may have one too."""
+    listed = (
+        written
+        if isinstance(written, list | tuple)
+        else [written]
+        if written in known
+        else str(written).split(",")
+    )
+    found = list(dict.fromkeys(filter(None, (str(name).strip() for name in listed))))
+    if not found:
+        raise Refused("no database is named", "write database=nova, or database=nova,nova_api")
+    return found
+
+
 def refuse_absent(source: str, databases: Sequence[str], there: Collection[str]) -> None:
     """Raise Refused where databases are not among those that a backup has."""
     if absent := [name for name in databases if name not in there]:

@@ -1,25 +1,24 @@
-"""A working copy of a backup, checked and brought forward by binlogs, while the live database is left alone."""
+"""A working copy of a backup, checked and served, while the live database is left alone."""
 
 from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import IO
 
-from hadb_core import files, untrusted
-from hadb_core.backup import binlog, manifest, progress, share, trial
-from hadb_core.backup.continuity import Segment
+from hadb_core import files
+from hadb_core.backup import manifest, memory, progress, trial
+from hadb_core.backup.recovery import Route
 from hadb_core.backup.timelines import Backup
-from hadb_core.database import db_binlog, db_config, db_facts, db_pending, db_server
-from hadb_core.effects import db_client
-from hadb_core.errors import CommandFailed, HadbError, Refused
-from hadb_core.process import RunAll, feeding
+from hadb_core.database import db_config, db_facts, db_pending
+from hadb_core.errors import Refused
+from hadb_core.process import RunAll
 
 GROW = (
     "remove old data (*.before-*), `salt-run state.orchestrate hadb.orch.grow`, or restore single databases"
 )
+FREE_SPACE = "free space there for a working copy"
 _CHUNK = 8 << 20
 
 
@@ -35,8 +34,8 @@ def refuse_unfit(backup: Backup, installed: str) -> None:
         )
 
 
-def redo_size(config: str, datadir: Path) -> int:
-    """Return the bytes of the server's redo log. Raises Refused where the data directory is not all of it."""
+def refuse_scattered(config: str, datadir: Path) -> None:
+    """Raise Refused where the data directory is not all of the instance."""
     said: Mapping[str, str] = db_config.of_server(files.text(config))
     for name in trial.PLACES:
         if (datadir / said.get(name, "")).resolve() != datadir.resolve():
@@ -44,16 +43,31 @@ def redo_size(config: str, datadir: Path) -> int:
                 f"{name} is {said[name]}, and a restore replaces only {datadir}",
                 f"take hadb:database:settings:{name} out for the restore, or restore single databases",
             )
+
+
+def redo_size(config: str) -> int:
+    """Return the bytes of the server's redo log."""
+    said: Mapping[str, str] = db_config.of_server(files.text(config))
     return int(
         db_pending.plain(said.get("innodb_redo_log_capacity") or said.get("innodb_log_file_size", "100M"))
     )
 
 
+def size_of(route: Route) -> int:
+    """Return about how many bytes a copy has at the end of a route; the replay stops before a disk is full."""
+    size = int(route.backup.about["bytes"])
+    # Most of a busy day's binlogs changes rows in place.
+    return size + min(sum(one.end - one.start for one in route.segments), size)
+
+
 @contextlib.contextmanager
 def opened(
-    run_all: RunAll, backup: Path, copy: Path, config: str, tell: progress.Tell, *, full_size: bool = False
+    run_all: RunAll, backup: Path, copy: Path, config: str, tell: progress.Tell, *, to_replay: bool = False
 ) -> Iterator[None]:
     """Copy a backup into an empty directory, check the copy, and run the trial server from it.
+
+    to_replay
+        With the memory that the node can spare, and the real server's redo log.
 
     Raises ``manifest.Damaged`` where the backup is.
     """
@@ -66,47 +80,10 @@ def opened(
     tell("Verifying the copy and starting a server from it")
     has_checksums = manifest.verify(copy)
     (copy / manifest.NAME).unlink()
-    with trial.serving(run_all, copy, config, full_size=full_size):
+    with trial.serving(run_all, copy, config, memory.buffer_pool(config) if to_replay else 0):
         if not has_checksums:
             trial.check(run_all)
         yield
-
-
-def replay(segments: Sequence[Segment], copy: Path, tell: progress.Tell) -> None:
-    """Let the trial server do what binlogs say, in one session; give up before its filesystem is full."""
-    if not segments:
-        return
-    meter = progress.Meter(tell, "Replaying binlogs", sum(one.end - one.start for one in segments))
-    # That they follow each other is proven already, and the tool takes a GTID that a crash freed for disorder.
-    options = ["--no-defaults", "--verify-binlog-checksum", "--loose-skip-gtid-strict-mode", "-"]
-    with _session(trial.SOCKET) as session:
-        for path, start, end in segments:
-            with (
-                untrusted.opened(path) as log,
-                feeding([db_client.which(db_binlog.PROGRAMS), *options], session) as tool,
-            ):
-                tool.write(binlog.head_of(log))
-                for offset in range(log.seek(max(start, log.tell())), end, _CHUNK):
-                    if files.room(copy) < share.RESERVE:
-                        break
-                    meter.add(tool.write(log.read(min(_CHUNK, end - offset))))
-                done = log.tell() == end
-            share.refuse_full(copy.parent, 0, GROW)
-            if not done:
-                raise HadbError(f"{path} has changed while it was replayed")
-
-
-@contextlib.contextmanager
-def _session(socket: str) -> Iterator[IO[bytes]]:
-    # A server may have written larger rows than a client sends as long as nothing is said.
-    client = [*db_server.local_client(db_client.program(), socket), "--max-allowed-packet=1G"]
-    try:
-        with feeding(client) as session:
-            yield session
-    except CommandFailed as error:
-        if list(error.argv) != client:
-            raise
-        raise HadbError(db_server.said(error.err)) from None
 
 
 def _copy(source: Path, target: Path, meter: progress.Meter) -> None:

@@ -17,6 +17,10 @@ from hadb_core.errors import Refused
 
 STAMP = re.compile(r"\d{4}-\d\d-\d\dT\d{6}Z")
 NAME = re.compile(rf"log-(.*)-(first|{STAMP.pattern})")
+AS_IN_BINLOGS = re.compile(r"#?(\d\d)(\d\d)(\d\d) +(\d\d?):(\d\d:\d\d)")
+"""A time as ``mariadb-binlog`` prints it."""
+# MariaDB's GTID, unless it is a date; MySQL's; a binlog and an offset.
+_COMMIT = re.compile(r"(?!\d{4}-\d\d-\d\d$)\d+-\d+-\d+|[0-9a-f-]{36}:\d+|[\w.-]+\.\d{6,}:\d+")
 
 
 class Timeline(NamedTuple):
@@ -102,19 +106,28 @@ def moment(until: object) -> float | None:
     text = re.sub(r" ?(Z|UTC)$", "+00:00", str(until).strip().upper())
     # Only whole seconds count, and Python 3.10 takes a fraction only with three or six digits.
     text = re.sub(r"(?<=:\d\d:\d\d)[.,]\d+", "", text)
+    if parts := AS_IN_BINLOGS.fullmatch(text):
+        text = "20{}-{}-{} {:0>2}:{}".format(*parts.groups())
     if text == "NOW":
         return math.inf
     try:
         said = datetime.datetime.fromisoformat(text)
     except ValueError:
         raise Refused(
-            f"until is {until!r}, not a date and time", "write until='2026-12-20 14:05:00' or until=now"
+            f"until is {until!r}, not a date and time",
+            "write until='2026-12-20 14:05:00', until=now, or the GTID of the last commit to keep",
         ) from None
     if said.timestamp() != said.replace(fold=1).timestamp():
         raise Refused(
             f"the clocks changed around {until}", f"add the offset: until='{told(said.timestamp())}'"
         )
     return max(1, math.floor(said.timestamp()))
+
+
+def goal(until: object) -> float | str | None:
+    """Return the name of the commit that an operator has written, or else the :func:`moment`."""
+    text = re.sub(r"(?i)^GTID\s+", "", str(until).strip())
+    return text if _COMMIT.fullmatch(text) else moment(until)
 
 
 def by_name(name: str) -> Timeline:

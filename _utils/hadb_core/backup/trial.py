@@ -4,23 +4,28 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import signal
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from hadb_core import files
 from hadb_core.backup import manifest
-from hadb_core.database import db_server, db_sql, db_trial
+from hadb_core.database import db_config, db_server, db_sql, db_trial
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed
 from hadb_core.process import RunAll, run
 
 DIRECTORY = db_server.OF_BACKUPS
 SOCKET = f"{DIRECTORY}/mysqld.sock"
-_OPTIONS = f"{DIRECTORY}/my.cnf"
-_GUARD = ("start-stop-daemon", f"--pidfile={DIRECTORY}/guard.pid")
-_LIFETIME = 86400  # s, after which one that was left behind is ended
+RELAY_LOG = "hadb-relay"
+# The server's account could not read the copy. What the site has set for a replica would change a replay.
+_LEFT_OUT = re.compile(
+    r"user|init_(file|slave|replica)|(replicate|slave|replica|relay|master|rpl)_\w+|log_(slave|replica)_updates"
+    r"|gtid_(strict_mode|ignore_duplicates|mode)|encrypt_binlog|binlog_encryption"
+)
+LIFETIME = 86400  # s, after which one that was left behind is ended
 _START = 600  # s; a large redo log takes its time
 _PAUSE = 0.2  # s
 _TABLES = (
@@ -42,6 +47,17 @@ _ALONE = (
     "--loose-innodb-buffer-pool-load-at-startup=OFF",
     "--loose-innodb-buffer-pool-dump-at-shutdown=OFF",
     *(f"--{name}=./" for name in PLACES),
+    f"--relay-log={RELAY_LOG}",
+    "--relay-log-purge=OFF",
+    # A replica skips what has its own id.
+    "--server-id=4294967295",
+    "--replicate-same-server-id",
+    # The binlog does not say that a session has switched this off.
+    "--innodb-strict-mode=OFF",
+    # A copy counts only after a clean shutdown, so nothing has to survive a crash.
+    "--innodb-flush-log-at-trx-commit=0",
+    "--innodb-doublewrite=OFF",
+    "--sync-relay-log-info=0",
 )
 # What MySQL's performance_schema would keep 200 MB for.
 _UNWATCHED = (
@@ -60,11 +76,15 @@ _ALONE_OF: Mapping[str, tuple[str, ...]] = {
         "--aria-log-dir-path=./",
         "--loose-server-audit-logging=OFF",
         "--loose-performance-schema=OFF",
-        "--skip-ssl",
+        "--skip-slave-start",
     ),
     "mysql": (
         "--innodb-log-buffer-size=2M",
         "--mysqlx=OFF",
+        "--skip-replica-start",
+        # It replays commits with and without a GTID.
+        "--gtid-mode=OFF_PERMISSIVE",
+        "--replica-parallel-workers=1",
         # It knows up to where the binary log is in the copy.
         "--performance-schema=ON",
         *(f"--loose-performance-schema-{name}=0" for name in _UNWATCHED),
@@ -77,57 +97,75 @@ _ALONE_OF: Mapping[str, tuple[str, ...]] = {
         "--loose-sha256-password-auto-generate-rsa-keys=OFF",
     ),
 }
-_SMALL_REDO = {"mariadb": "--innodb-log-file-size=8M", "mysql": "--innodb-redo-log-capacity=8M"}
+_REDO = {"mariadb": "--innodb-log-file-size", "mysql": "--innodb-redo-log-capacity"}
+
+
+def flavour() -> str:
+    """Return which server this node has."""
+    return "mariadb" if db_client.which(db_server.NAMES).endswith("mariadbd") else "mysql"
+
+
+def socket_in(directory: str) -> str:
+    """Return the socket of the server that :func:`start` has started in a directory."""
+    return f"{directory}/mysqld.sock"
 
 
 @contextlib.contextmanager
-def serving(run_all: RunAll, copy: Path, config: str, *, full_size: bool = False) -> Iterator[None]:
+def serving(run_all: RunAll, copy: Path, config: str, pool: int = 0) -> Iterator[None]:
     """Run a server from a copy, at :data:`SOCKET`. It writes there, so never give it a finished backup.
 
     config
         The option file of the database that the copy is of.
-    full_size
-        With the redo log that the real server will need.
+    pool
+        For a replay: the bytes of its buffer pool. It then has the redo log that the real server will need.
 
     Raises ``manifest.Damaged`` with the server's own words when it does not start.
     """
-    program = db_client.which(db_server.NAMES)
-    flavour = "mariadb" if program.endswith("mariadbd") else "mysql"
-    server = [
-        program,
-        f"--defaults-file={_OPTIONS}",
-        f"--datadir={copy}",
-        # A server that starts empties this, and the live one has its temporary tables in its own.
-        f"--tmpdir={copy}",
-        "--user=root",
-        f"--socket={SOCKET}",
-        f"--pid-file={DIRECTORY}/mysqld.pid",
-        f"--log-error={DIRECTORY}/error.log",
-        *_ALONE,
-        *_ALONE_OF[flavour],
-        *([] if full_size else [_SMALL_REDO[flavour]]),
-    ]
-    with files.scratch(DIRECTORY) as scratch:
-        # The server's account could not read the copy.
-        files.replace(
-            _OPTIONS, db_trial.without(db_trial.without(files.read(config) or "", "user"), "init_file")
-        )
-        limited = ["--exec", "/usr/bin/timeout", "--", str(_LIFETIME)]
-        run(run_all, [*_GUARD, "--start", "--background", "--make-pidfile", *limited, *server])
+    options = [f"--innodb-buffer-pool-size={pool}" if pool else f"{_REDO[flavour()]}=8M"]
+    # It would take seconds to make a key, which only a client without hadb's options needs.
+    options += ["--skip-ssl"] if flavour() == "mariadb" else []
+    with files.scratch(DIRECTORY):
         try:
-            if not _answers(run_all):
-                log = (files.read(scratch / "error.log") or "it wrote no log").splitlines()
-                said = [line.partition("[ERROR] ")[2] for line in log if "[ERROR] " in line] or log[-5:]
-                raise manifest.Damaged(f"no server starts from it: {manifest.some(said)}")
+            start(run_all, DIRECTORY, copy, config, options)
             yield
             end(run_all)
         finally:
             discard()
 
 
+def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Sequence[str]) -> None:
+    """Start a server from a copy, with its socket and its log in a directory. Raises as :func:`serving`."""
+    server = [
+        db_client.which(db_server.NAMES),
+        f"--defaults-file={directory}/my.cnf",
+        f"--datadir={copy}",
+        # A server that starts empties this, and the live one has its temporary tables in its own.
+        f"--tmpdir={copy}",
+        "--user=root",
+        f"--socket={socket_in(directory)}",
+        f"--pid-file={directory}/mysqld.pid",
+        f"--log-error={directory}/error.log",
+        *_ALONE,
+        *_ALONE_OF[flavour()],
+        *options,
+    ]
+    settings = files.read(config) or ""
+    for name in filter(_LEFT_OUT.fullmatch, db_config.of_server(settings)):
+        settings = db_trial.without(settings, name)
+    Path(directory).mkdir(mode=0o700, exist_ok=True)
+    files.replace(f"{directory}/my.cnf", settings)
+    # Where memory runs out, the kernel takes this server and not the live one.
+    limited = ["--exec", "/usr/bin/timeout", "--", str(LIFETIME), "choom", "-n", "1000", "--"]
+    run(run_all, [*_daemon(directory), "--start", "--background", "--make-pidfile", *limited, *server])
+    if not _answers(run_all, directory):
+        log = (files.read(f"{directory}/error.log") or "it wrote no log").splitlines()
+        said = [line.partition("[ERROR] ")[2] for line in log if "[ERROR] " in line] or log[-5:]
+        raise manifest.Damaged(f"no server starts from it: {manifest.some(said)}")
+
+
 def end(run_all: RunAll) -> None:
     """Shut the server down cleanly."""
-    if guard := _guard():
+    if guard := _guard(DIRECTORY):
         run(
             run_all,
             ["start-stop-daemon", "--stop", "--oknodo", f"--pid={guard}", f"--retry=TERM/{_START}"],
@@ -135,16 +173,25 @@ def end(run_all: RunAll) -> None:
         )
 
 
-def discard() -> None:
+def discard(directory: str = DIRECTORY) -> None:
     """Kill the server, also one that a killed run has left. One that is still starting would ignore a TERM."""
-    if guard := _guard():
+    if guard := _guard(directory):
         with contextlib.suppress(ProcessLookupError):
             os.killpg(os.getpgid(guard), signal.SIGKILL)
 
 
-def _guard() -> int:
-    pid = (files.read(f"{DIRECTORY}/guard.pid") or "").strip()
-    return int(pid) if pid and SOCKET in (files.read(f"/proc/{pid}/cmdline") or "") else 0
+def is_running(directory: str) -> bool:
+    """Return whether the server of a directory runs."""
+    return bool(_guard(directory))
+
+
+def _daemon(directory: str) -> list[str]:
+    return ["start-stop-daemon", f"--pidfile={directory}/guard.pid"]
+
+
+def _guard(directory: str) -> int:
+    pid = (files.read(f"{directory}/guard.pid") or "").strip()
+    return int(pid) if pid and socket_in(directory) in (files.read(f"/proc/{pid}/cmdline") or "") else 0
 
 
 def tables(run_all: RunAll, socket: str, *, views: bool = True) -> dict[str, list[str]]:
@@ -178,15 +225,16 @@ def answers(run_all: RunAll, sql: str) -> list[list[str]]:
     return [line.split("\t") for line in said.splitlines()]
 
 
-def _answers(run_all: RunAll) -> bool:
+def _answers(run_all: RunAll, directory: str) -> bool:
     """Wait until the server answers, and return False when it has ended or takes for ever."""
-    deadline = time.monotonic() + _START
-    while not Path(SOCKET).is_socket():
-        if time.monotonic() > deadline or run(run_all, [*_GUARD, "--status"], answers=(0, 1, 3)).code:
+    deadline, socket = time.monotonic() + _START, socket_in(directory)
+    status = [*_daemon(directory), "--status"]
+    while not Path(socket).is_socket():
+        if time.monotonic() > deadline or run(run_all, status, answers=(0, 1, 3)).code:
             return False
         time.sleep(_PAUSE)
     try:
-        db_client.execute(run_all, "DO 1;\n", SOCKET)
+        db_client.execute(run_all, "DO 1;\n", socket)
     except CommandFailed:
         return False
     return True

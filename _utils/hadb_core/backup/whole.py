@@ -13,6 +13,7 @@ from hadb_core.backup import (
     binlog,
     continuity,
     exchange,
+    gtids,
     instance,
     progress,
     share,
@@ -22,6 +23,7 @@ from hadb_core.backup import (
 )
 from hadb_core.backup.instance import Instance
 from hadb_core.backup.recovery import LATEST, Recovery, Route
+from hadb_core.backup.replay import Replay
 from hadb_core.backup.timelines import Timeline
 from hadb_core.database import db_datadir, db_facts
 from hadb_core.errors import HadbError, Refused
@@ -33,40 +35,48 @@ UNDO = "`salt-run hadb.restore undo=True`"
 class Restore:
     """One restore on the node that has the volume; ``warnings`` says what failed without failing it."""
 
-    def __init__(self, run_all: RunAll, able: Recovery, server: exchange.Server, tell: progress.Tell) -> None:
+    def __init__(
+        self, run_all: RunAll, able: Recovery, server: exchange.Server, config: str, tell: progress.Tell
+    ) -> None:
         self._run_all, self._able, self._server, self._tell = run_all, able, server, tell
         self._volume = able.instance.volume if able.instance else able.volume
         self._directory = able.catalog.directory
         self._draft = Path(db_datadir.partial_of(str(able.volume.datadir)))
+        self._config = config
+        self._domains: set[str] = set()
         self.warnings: list[str] = []
 
-    def refuse_full(self, route: Route, config: str) -> None:
+    def refuse_full(self, route: Route) -> None:
         """Raise Refused where backup, redo log and what the binlogs add do not fit beside the live data."""
-        needed = route.backup.about["bytes"] + staging.redo_size(config, self._volume.datadir)
-        # Most of a busy day's binlogs changes rows in place; the replay itself stops before the volume is full.
-        needed += min(sum(one.end - one.start for one in route.segments), route.backup.about["bytes"])
+        staging.refuse_scattered(self._config, self._volume.datadir)
+        needed = staging.size_of(route) + staging.redo_size(self._config)
         share.refuse_full(self._draft.parent, needed - sum(files.sizes(self._draft)), staging.GROW)
 
     @contextlib.contextmanager
-    def staged(self, route: Route, config: str) -> Iterator[None]:
+    def staged(self, route: Route) -> Iterator[Replay]:
         """Have the trial server run from a copy that has come to the end of a route."""
         backup = self._directory / route.backup.name
         self._tell(f"Restoring backup {backup.name} ({route.backup.origin}) beside the live data")
         with (
             files.scratch(self._draft),
-            staging.opened(self._run_all, backup, self._draft, config, self._tell, full_size=True),
+            staging.opened(self._run_all, backup, self._draft, self._config, self._tell, to_replay=True),
         ):
-            staging.replay(route.segments, self._draft, self._tell)
-            yield
+            replay = Replay(self._run_all, self._draft, staging.GROW, self._tell)
+            replay.apply(route.segments)
+            yield replay
 
-    def finish(self, route: Route, until: float | None, user: str) -> dict[str, Any]:
+    def finish(self, route: Route, replay: Replay, until: float | None, user: str) -> dict[str, Any]:
         """Put the staged copy in the place of the live data; return ``old``, ``downtime`` and ``through``."""
         follows = until is not None and until > route.through and self._able.is_live(route)
         about = route.backup.about
 
         def complete() -> Timeline:
             nonlocal route
-            route = self._caught_up(route, until or LATEST) if follows else route
+            route = self._caught_up(route, replay, until or LATEST) if follows else route
+            self._domains = gtids.domains(self._run_all, self._draft)
+            self.warnings += replay.finish()
+            if db_facts.flavour(about["server"]) == "mysql":
+                gtids.renew_mysql(self._run_all, self._draft)
             trial.end(self._run_all)
             if db_facts.flavour(about["server"]) == "mariadb":
                 made = about.get("system_tables", about["server"])
@@ -76,7 +86,7 @@ class Restore:
             return Timeline("", parent=route.timeline, fork=route.end, backup=route.backup.name)
 
         # Only what clients commit in the last moment is left for the downtime.
-        route = self._caught_up(route, until or LATEST) if follows else route
+        route = self._caught_up(route, replay, until or LATEST) if follows else route
         run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
         early = None if follows else complete()
         try:
@@ -126,13 +136,14 @@ class Restore:
         with self._server.stopped():
             fork, last = ready(), self._look()
             history = {**self._able.history, **(last.history if last else {})}
+            self.warnings += gtids.renew_mariadb(new, datadir, self._config, self._domains)
             old, timeline = exchange.put_in_place(new, datadir, fork, history)
         if last:
             self._archive(_moved(last, old, timeline.began))
         self._archive(self._look())
         return {"old": str(old), "downtime": self._server.downtime}
 
-    def _caught_up(self, route: Route, until: float) -> Route:
+    def _caught_up(self, route: Route, replay: Replay, until: float) -> Route:
         """Replay what clients have committed since a route was found."""
         here = self._look()
         if not here or here.timeline.name != route.timeline or not route.end:
@@ -141,7 +152,7 @@ class Restore:
         more = continuity.Logs(nowhere, here).follow(timelines.Leg(route.timeline, route.end, None), until)
         if more.hole:
             raise Refused(f"the last commits cannot be replayed: {more.hole}", "restore again")
-        staging.replay(more.segments, self._draft, self._tell)
+        replay.apply(more.segments)
         return route._replace(end=more.end, through=more.through)
 
     def _archive(self, what: Instance | None) -> None:

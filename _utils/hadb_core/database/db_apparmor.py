@@ -50,7 +50,7 @@ def rules(datadir: str, paths: Sequence[str], config: str, backups: str = "", tl
     """
     places = [datadir, db_datadir.partial_of(datadir), db_server.DIRECTORY]
     if backups:
-        places += [backups, db_server.OF_BACKUPS]
+        places += [backups, db_server.OF_BACKUPS, db_server.OF_SIDE_COPY, db_server.SIDE_COPY]
     lines = [line for place in places for line in (f"  {place}/ r,", f"  {place}/** rwk,")]
     # The socket has a lock file beside it, and another name while the server starts.
     lines += [f"  {pattern} rw," for path in paths for pattern in (path, f"{path}.lock", f"{path}.new")]

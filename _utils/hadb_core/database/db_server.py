@@ -10,6 +10,8 @@ SOCKET = f"{DIRECTORY}/mysqld.sock"
 PID_FILE = f"{DIRECTORY}/guard.pid"
 ERROR_LOG = f"{DIRECTORY}/error.log"
 OF_BACKUPS = "/run/hadb/backup"  # the same for the server that runs from a copy
+# And for the copy of `hadb.copy`, with its data directory.
+OF_SIDE_COPY, SIDE_COPY = "/run/hadb/copy", "/var/lib/hadb/copy"
 TRIAL = "trial."  # how directories of trials in it begin
 NAMES = ("mariadbd", "mysqld")
 LIFETIME = 1800  # s; far more than a run needs, so a server that was left behind does not stay

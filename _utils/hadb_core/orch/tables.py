@@ -31,6 +31,21 @@ def status(found: Mapping[str, Any]) -> str:
         _listed("Failed actions", found["failures"]),
         _listed("Held by an operator", found["holds"]),
         _listed("Last fenced while running", sorted(_pairs(found["fencing_proven"]))),
+        f"Newest copy off the site: {found['offsite']}" if "offsite" in found else "",
+    )
+
+
+def offsite(copied: object, now: float) -> str:
+    """Return the age of the newest copy off the site, from the active node's attribute."""
+    if not str(copied).isdecimal():
+        return "unknown"
+    minutes = max(0, now - int(str(copied))) // 60
+    return (
+        "none"
+        if copied == "0"
+        else f"{minutes:.0f} min old"
+        if minutes < 120
+        else f"{minutes // 60:.0f} hours old"
     )
 
 

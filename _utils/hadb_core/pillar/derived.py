@@ -34,6 +34,7 @@ _RETURN = 2
 _LONGEST = 1500  # s, as in the schema
 # Since MariaDB 11.6 an update fails with error 1020 where another client has changed the row since it was read.
 _FOR_NOVA = {"loose-innodb-snapshot-isolation": "OFF"}
+_OFFSITE = {"every": 900, "keep_days": 30}
 # MariaDB would take it for a database.
 _IN_THE_ROOT = {"loose-ignore-db-dirs": "lost+found"}
 
@@ -65,6 +66,8 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
         changed["packages"] = {**packages, "fencing": sorted({*packages["fencing"], *wanted})}
     if backup:
         changed["backup"] = backup = {**backup, "log": not db_binlog.switched_off(settings)}
+        if _mapping(given, "backup", "offsite"):
+            backup["offsite"] = dict(_OFFSITE)
     if heartbeat and _too_wide(_values(given, "nodes"), heartbeat["prefix_length"]):
         changed["heartbeat"] = {**heartbeat, "prefix_length": _USUAL_IPV6_PREFIX}
     if database:

@@ -187,9 +187,13 @@ def _database(database: Mapping[str, Any]) -> Iterator[str]:
 
 def _backup(document: Document) -> Iterator[str]:
     directory, mount = document["backup"].get("directory"), document["storage"]["filesystem"]["mount_point"]
-    if directory is None:
-        return
     path = "hadb:backup:directory"
+    if directory is None:
+        if "offsite" in document["backup"]:
+            yield fault(
+                path, "is missing, and hadb:backup:offsite copies what is in it", "directory: /backup"
+            )
+        return
     if PurePosixPath(mount) in (PurePosixPath(directory), *PurePosixPath(directory).parents):
         wrong = f"is {directory}, on the volume that it is a backup of"
         yield fault(path, wrong, "directory: /backup")

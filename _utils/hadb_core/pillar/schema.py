@@ -437,6 +437,7 @@ _PACKAGES = {
     "database_mysql": "MySQL",
     "bond": "a heartbeat bond",
     "backup": "backups of MariaDB",
+    "offsite": "the copy of backups off the site",
     "xfs": "XFS",
     "quorum_device": "the quorum device",
 }

@@ -15,6 +15,7 @@ from hadb_core.pillar.schema_kinds import (
     record,
     secret,
     text,
+    time,
 )
 
 _DATABASE_NAME = "letters, digits, _ and -"
@@ -170,6 +171,40 @@ DATABASE = record(
     ("accounts",),
 )
 
+OFFSITE = record(
+    "An encrypted copy of backups and binlogs off the site, by restic.",
+    {
+        "repository": text(
+            "Where, as restic writes it. It is initialised if it does not exist.",
+            r"^(s3:[^\s@]+|swift:[^\s@]+|sftp:(//)?[A-Za-z0-9\[][^\s\"',]*[:/][^\s\"',]+)$",
+            "a restic repository that begins with s3:, swift: or sftp:",
+            "sftp:backup@vault.example.org:/srv/restic",
+        ),
+        "password": secret("It encrypts the repository; without it nothing can be restored from there.", 128),
+        "environment": {
+            "type": "object",
+            "description": "restic's variables for S3 or Swift, such as AWS_ACCESS_KEY_ID or OS_AUTH_URL.",
+            "names": r"^[A-Z][A-Z0-9_]{1,63}$",
+            "called": "capital letters, digits and _",
+            "example": {"AWS_SECRET_ACCESS_KEY": "..."},
+            "additionalProperties": secret("Value.", 512, 1),
+        },
+        "ssh_key": _pem(
+            "For SFTP: the private key, without a passphrase. Left out: root's own.", "/root/.ssh/vault"
+        )
+        | {"secret": True},
+        "ssh_host_key": text(
+            "For SFTP: the server's public key. Left out: root's known_hosts has it.",
+            r"^(ssh|ecdsa)-[a-z0-9-]+ [A-Za-z0-9+/=]+( .*)?$",
+            "a public key, as in the server's /etc/ssh/ssh_host_ed25519_key.pub",
+            "ssh-ed25519 AAAA",
+        ),
+        "every": time("Between two copies; default 15 minutes.", "s", 60, 86400),
+        "keep_days": number("Retention: the last snapshot of so many days is kept; default 30.", 1, 3660),
+    },
+    ("repository", "password"),
+)
+
 BACKUP = record(
     "A nightly backup of the database, by the server's own tool.",
     {
@@ -191,5 +226,6 @@ BACKUP = record(
             "Archive the binlog for point-in-time recovery; true, unless the "
             "settings have `skip-log-bin`. Each commit then waits for a second write to the disk."
         ),
+        "offsite": OFFSITE,
     },
 )

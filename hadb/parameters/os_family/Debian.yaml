@@ -12,6 +12,7 @@ packages:
   database_mysql: [mysql-server, mysql-client, openssl]
   bond: [ifenslave]
   backup: [mariadb-backup]
+  offsite: [restic, openssh-client]
   xfs: [xfsprogs]
   quorum_device: [corosync-qdevice]
 releases:

@@ -7,9 +7,10 @@ import time
 import pytest
 
 from hadb_core import notices
-from hadb_core.backup import health, records, retention, share, timelines
-from hadb_core.backup.binlog import Position
+from hadb_core.backup import commits, health, offsite, records, restic, retention, share, timelines
+from hadb_core.backup.binlog import Commit, Position
 from hadb_core.backup.timelines import Backup
+from hadb_core.database import db_binlog
 from hadb_core.effects import daemon
 from hadb_core.errors import Refused
 
@@ -76,6 +77,12 @@ def test_a_new_timeline_is_the_latest_also_where_the_clock_was_put_back():
         ({"made": 0}, "backup-missing"),
         ({"made": 1e6 - 37 * 3600}, "backup-late"),
         ({"hole": "binlog 3 is missing"}, "archive-hole"),
+        ({"omissions": ("binlog_do_db=nova",)}, "binlog-filtered"),
+        ({"offsite": health.Offsite(1e6 - 3600)}, None),
+        ({"offsite": health.Offsite(1e6 - 7 * 3600)}, "offsite-late"),
+        ({"offsite": health.Offsite(1e6 - 29 * 3600), "offsite_every": 86400}, None),
+        ({"offsite": health.Offsite()}, "offsite-late"),
+        ({"offsite": health.Offsite(1e6, "wrong password")}, "offsite-failed"),
     ],
 )
 def test_status_and_metrics_tell_the_same(seen, code):
@@ -114,11 +121,64 @@ def test_a_moment_is_read_as_people_write_it_unless_the_clocks_changed(berlin):
         "2026-12-20T13:05:00.7Z",
         " 2026-12-20 13:05:00 UTC",
         timelines.told(1797771900),
+        "261220 14:05:00",
+        "#261220 14:05:00",
     )
     assert {timelines.moment(one) for one in written} == {1797771900}
     assert timelines.moment("Now") == math.inf
     with pytest.raises(Refused, match="until='2026-10-25 02:30:00.02:00'"):
         timelines.moment("2026-10-25 02:30")
+
+
+def test_a_commit_is_told_from_a_date(berlin):
+    names = ("0-1-7", "3e11fa47-71ca-11e1-9e33-c80aa9429562:23", "binlog.000012:4711")
+    assert tuple(map(timelines.goal, names)) == names
+    assert timelines.goal(" GTID 0-1-7") == "0-1-7"
+    assert timelines.goal("2026-12-20") == timelines.goal("261220  0:00:00") == 1797721200
+
+
+@pytest.mark.parametrize(
+    ("dates", "doubted"),
+    [
+        ((100, 99, 100, 101), None),
+        ((500, 600), None),
+        # A statement that began long before its commit.
+        ((100, 101, 40, 102), None),
+        ((500, 90), 1),
+        ((500, 90, 95, 120), 2),
+        # The clock is put back.
+        ((100, 101, 40, 41, 99, 100), 4),
+        ((2000,), 0),
+    ],
+)
+def test_dates_behind_a_stop_are_believed_unless_clearly_earlier_ones_follow(dates, doubted):
+    following = [Commit(f"0-1-{number}", 0, 0, date) for number, date in enumerate(dates)]
+    doubt = commits.stopped_early(following, stop=dates[0], until=100, now=1000)
+    assert (doubt and following.index(doubt.commit)) == doubted
+
+
+def test_settings_that_spoil_a_recovery_are_named_in_any_spelling():
+    settings = {
+        "binlog-do-db": ["a", "b"],
+        "loose_binlog_format": "mixed",
+        "init-connect": "SET SQL_LOG_BIN=0",
+    }
+    said = "\n".join(db_binlog.remarks(settings))
+    assert all(words in said for words in ("binlog_do_db=a,b", "is mixed", "sql_log_bin in init_connect"))
+    assert not list(db_binlog.remarks(db_binlog.SETTINGS))
+
+
+def test_a_fetch_takes_the_newest_snapshot_unless_it_may_be_of_another_volume():
+    old, new, other = (restic.Snapshot(*one) for one in (("a1", 1, "a"), ("a2", 2, "a"), ("b3", 3, "b")))
+    assert offsite.chosen([old, new], "", "there") == new
+    assert offsite.chosen([old, new, other], "a1", "there") == old
+    for snapshots, name, why in (
+        ([old, new, other], "", "several"),
+        ([old], "zz", "no snapshot zz"),
+        ([], "", "cluster_name"),
+    ):
+        with pytest.raises(Refused, match=why):
+            offsite.chosen(snapshots, name, "there")
 
 
 @pytest.mark.parametrize(

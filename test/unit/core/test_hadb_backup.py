@@ -35,6 +35,12 @@ def nodes(monkeypatch: pytest.MonkeyPatch) -> FakeMaster:
         dbbackup_restore={"db1": whole},
         dbbackup_undo={"db1": whole},
         dbbackup_restore_database={"db1": {**DONE, "old": ""}},
+        dbbackup_copy={
+            node: {**DONE, "place": "/var/lib/hadb/copy", "client": "mariadb -S x", "removed": node == "db2"}
+            for node in ("db1", "db2")
+        },
+        dbbackup_offsite={"db1": {"saved": "5c1f09be", "snapshots": {"5c1f09be": "noon"}}},
+        dbbackup_fetch={"db1": {"snapshot": "5c1f09be (noon)", "backups": [NAME]}},
         dbinstance_upgrade={"db1": True},
     )
     nodes.settings["backup"]["directory"] = "/backup"
@@ -74,9 +80,36 @@ def test_the_end_of_the_archive_is_told_and_a_peer_with_more_of_it_named(nodes: 
     assert "`crm node standby db1` gives db2 the volume" in runner.restore(until="now")["error"]
 
 
+def test_some_databases_go_to_a_commit_and_their_dump_is_the_way_back(nodes: FakeMaster, runner) -> None:
+    nodes.answers["dbbackup_restore_database"]["db1"] |= {
+        "old": "/backup/nova-before-x.sql",
+        "incomplete": True,
+    }
+    done = runner.restore(database="nova,nova_api", until="0-1-7")
+    assert done["result"].startswith("Restored database nova, nova_api from")
+    assert done["result"].endswith(f"replaying incomplete binlogs through commit 0-1-7 of {told(NOON)}")
+    assert "`salt-run hadb.restore nova-before-x.sql undo=True`" in done["before"]
+    assert runner.restore("nova-before-x.sql", undo=True)["result"].startswith("Restored the databases of")
+
+
+def test_a_copy_says_how_to_reach_it_and_is_removed_where_it_is(runner) -> None:
+    assert runner.copy(until="now", node="db2")["use"].startswith("`mariadb -S x` as root on db2")
+    assert list(runner.copy(test=True)) == ["result"]
+    assert runner.copy(remove=True) == {"result": "Removed the copy on db2"}
+    assert runner.copy(remove=True, node="db1") == {"result": "No copy on db1"}
+
+
+def test_the_copy_off_the_site_is_made_listed_and_fetched(nodes: FakeMaster, runner) -> None:
+    nodes.settings["backup"]["offsite"] = {}
+    assert runner.offsite()["result"] == "Saved snapshot 5c1f09be"
+    assert runner.offsite(test=True) == {"snapshots": {"5c1f09be": "noon"}}
+    assert runner.offsite(fetch=True)["backups"] == [NAME]
+    assert "only for a fetch" in runner.offsite(snapshot="5c1f09be")["error"]
+
+
 def test_what_cannot_be_done_is_refused_with_the_remedy(nodes: FakeMaster, runner) -> None:
     assert "'yesterday', not a date and time" in runner.restore(until="yesterday")["error"]
-    assert "only for the whole database" in runner.restore(until="now", database="glance")["error"]
+    assert "no restic repository" in runner.offsite()["error"]
     assert "takes no backup" in runner.restore(NAME, undo=True)["error"]
     nodes.answers["dbbackup_restore"] = {}
     assert "`crm resource start db-server`" in runner.restore()["error"]

@@ -150,16 +150,14 @@ def test_without_the_systems_reason_nothing_of_salts_text_is_told() -> None:
     assert str(error.value) == "cannot start `x`: Salt does not say why"
 
 
-def test_one_command_reads_what_another_writes_and_each_can_fail() -> None:
-    def pipe(first, second):
-        with feeding(second) as reader, feeding(first, reader) as writer:
-            writer.write(b"word")
+def test_a_command_reads_what_it_is_fed_and_its_failure_hides_the_broken_pipe() -> None:
+    def feed(argv, text):
+        with feeding(argv) as command:
+            command.write(text)
 
-    pipe(["tr", "a-z", "A-Z"], ["grep", "WORD"])
-    with pytest.raises(CommandFailed, match="grep"):
-        pipe(["yes"], ["grep", "--wrong"])
+    feed(["grep", "word"], b"word")
     with pytest.raises(CommandFailed, match="it is gone"):
-        pipe(["sh", "-c", "echo it is gone >&2; exit 3"], ["cat"])
+        feed(["sh", "-c", "echo it is gone >&2; exit 3"], b"word" * 100_000)
 
 
 def test_a_service_runs_commands_without_salt() -> None:

@@ -1,0 +1,129 @@
+"""Copies of the database and of its backups: one beside the live server, and those off the site."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from hadb_core import arguments
+from hadb_core.backup import manifest, recovery, restic, settings, share, side, staging, timelines, trial
+from hadb_core.backup import offsite as remote
+from hadb_core.backup.progress import teller
+from hadb_core.effects import db_client, turn
+
+__virtualname__ = "dbbackup"
+
+CONFIG = "/etc/hadb/my.cnf"
+DATADIR = "/dbmnt/mysql"
+
+
+def __virtual__() -> str:
+    return __virtualname__
+
+
+@arguments.checked
+def copy(
+    directory: str,
+    name: str = "",
+    until: str = "",
+    remove: bool = False,
+    datadir: str = DATADIR,
+    config: str = CONFIG,
+    test: bool = False,
+    progress: bool = False,
+) -> dict[str, Any]:
+    """Start a read-only server without network from a backup, beside the live one. It ends after a day.
+
+    directory, name, until, datadir, config, test, progress
+        As for ``dbbackup.restore``.
+    remove
+        Instead end that server and remove its files.
+
+    Returns what ``dbbackup.restore`` does, and ``place`` and ``client``: where the files are, and the command
+    that logs in. With ``remove``, ``{"removed": whether there was a copy}``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.copy /backup until=now
+    """
+    run_all, tell, goal = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
+    if remove and (test or not side.exists()):
+        return {"removed": side.exists()}
+    # A copy that runs is whole; any other may just be in the making.
+    if not test and not (remove and trial.is_running(side.DIRECTORY)):
+        turn.take(Path(settings.LOCK), within=0)
+        trial.discard()
+    if remove:
+        side.remove()
+        return {"removed": True}
+    able = recovery.of(run_all, directory, datadir, note=False)
+    place, warnings = side.ON_NODE, []
+
+    def accept(route: recovery.Route) -> None:
+        nonlocal place, warnings
+        backup = able.catalog.directory / route.backup.name
+        staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
+        place = side.place_for(able, route, config)
+        if test:
+            manifest.verify(backup)
+            return
+        tell(f"Copying backup {backup.name} ({route.backup.origin}) to {place}")
+        warnings = side.make(run_all, backup, route, place, config, tell)
+
+    route = able.choose(str(name), goal, accept)
+    client = f"{Path(db_client.program()).name} --socket={side.SOCKET}"
+    return {**able.report(route, goal, warnings), "place": str(place), "client": client}
+
+
+@arguments.checked
+def offsite(test: bool = False) -> dict[str, Any]:
+    """Copy this cluster's backups and binlogs to its restic repository. Call it on the node that has the volume.
+
+    test
+        Only list the snapshots.
+
+    Returns ``snapshots``, a line for each by its id, and without ``test`` the id of the new one as ``saved``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.offsite
+    """
+    site = settings.read()
+    with restic.opened(site.cluster) as repository:
+        done = {}
+        if not test:
+            able = recovery.of(__salt__["cmd.run_all"], site.directory, site.datadir, note=False)
+            done = {"saved": remote.send(repository, able)}
+        return {**done, "snapshots": {one.id: remote.line(one) for one in repository.snapshots()}}
+
+
+@arguments.checked
+def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dict[str, Any]:
+    """Add to the backup directory what a snapshot in the restic repository has and it lacks.
+
+    snapshot
+        Its id; default: the cluster's newest.
+    test, progress
+        As for ``dbbackup.restore``.
+
+    Returns the ``snapshot`` in words, and ``backups``: those that were fetched.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.fetch
+    """
+    site = settings.read()
+    with restic.opened(site.cluster) as repository:
+        directory = share.catalog(site.directory).directory
+        chosen = remote.chosen(repository.snapshots(), str(snapshot), repository.remote.repository)
+        backups = []
+        if not test:
+            turn.take(Path(settings.LOCK), within=0)
+            backups = remote.fetch(repository, chosen, directory, teller(__salt__, progress))
+    return {"snapshot": f"{chosen.id} ({remote.line(chosen)})", "backups": backups}

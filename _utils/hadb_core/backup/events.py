@@ -1,0 +1,60 @@
+"""Scheduled events after a replay. A replica disables each one that it creates or alters, whatever it was."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from hadb_core.backup import binlog, trial
+from hadb_core.backup.binlog import Segment
+from hadb_core.database import db_sql
+from hadb_core.effects import db_client
+from hadb_core.process import RunAll
+
+_EVENTS = (
+    "SELECT JSON_OBJECT('database', EVENT_SCHEMA, 'name', EVENT_NAME, 'definer', DEFINER, 'status', STATUS)"
+    " FROM information_schema.EVENTS;\n"
+)
+_ON_A_REPLICA = ("SLAVESIDE_DISABLED", "REPLICA_SIDE_DISABLED")
+_MAY_DISABLE = re.compile(r"\bEVENT\b.*\b(DISABLE|RENAME)\b", re.IGNORECASE | re.DOTALL)
+
+
+class Event(NamedTuple):
+    """An event of the server's scheduler."""
+
+    database: str
+    name: str
+    definer: str
+
+    def __str__(self) -> str:
+        return f"{db_sql.identifier(self.database)}.{db_sql.identifier(self.name)}"
+
+
+def statuses(run_all: RunAll) -> dict[Event, str]:
+    """Return the trial server's events."""
+    rows = db_client.query(run_all, _EVENTS, trial.SOCKET)
+    return {Event(row["database"], row["name"], row["definer"]): row["status"] for row in rows}
+
+
+def enable_again(run_all: RunAll, before: Mapping[Event, str], replayed: Sequence[Segment]) -> list[str]:
+    """Enable the events that only the replay can have disabled, and return a warning about the others."""
+    after = statuses(run_all)
+    disabled = [one for one, status in after.items() if status in _ON_A_REPLICA and before.get(one) != status]
+    if not disabled:
+        return []
+    doubts = [
+        text.lower() for one in replayed for text in binlog.statements(one) if _MAY_DISABLE.search(text)
+    ]
+    were_off = {str(one) for one, status in before.items() if status != "ENABLED"}
+    left = [
+        one for one in disabled if str(one) in were_off or any(one.name.lower() in text for text in doubts)
+    ]
+    for one in set(disabled) - set(left):
+        user, _, host = one.definer.rpartition("@")
+        definer = db_sql.text(user) + (f"@{db_sql.text(host)}" if host else "")
+        db_client.execute(run_all, f"ALTER DEFINER = {definer} EVENT {one} ENABLE;\n", trial.SOCKET)
+    listed = ", ".join(map(str, left))
+    return [
+        f"events that were changed since the backup are disabled: {listed}; ALTER EVENT ... ENABLE starts one"
+    ] * bool(left)

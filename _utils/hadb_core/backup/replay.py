@@ -1,0 +1,180 @@
+"""Binlogs applied by the trial server's replication SQL thread, one after the other as its relay log."""
+
+from __future__ import annotations
+
+import os
+import re
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from hadb_core import files, untrusted
+from hadb_core.backup import binlog, commits, events, gtids, progress, share, trial
+from hadb_core.backup.binlog import Segment
+from hadb_core.backup.timelines import told
+from hadb_core.database import db_server, db_sql
+from hadb_core.effects import db_client
+from hadb_core.errors import HadbError, Refused
+from hadb_core.process import RunAll, run
+
+_CHUNK = 8 << 20
+_FIRST_EVENT = 4  # offset
+_SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 0.5  # s between two looks at the thread
+_SHOWN = 200  # characters of a statement
+_SECRET = re.compile(r"\b(IDENTIFIED|PASSWORD)\b.*", re.IGNORECASE | re.DOTALL)
+_MISSING_ROW = "1032"
+_IN_MEMORY = (
+    "SELECT JSON_OBJECT('name', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME)) FROM information_schema.TABLES"
+    " WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE';\n"
+)
+
+
+class _Dialect(NamedTuple):
+    replica: str
+    change: str
+    host: str
+    channel: str
+    relay_log: str
+
+
+# A copy of MySQL has the channels of the original, so the replay takes one of its own.
+_DIALECTS = {
+    "mariadb": _Dialect(
+        "SLAVE", "CHANGE MASTER TO", "MASTER_USE_GTID = no, MASTER_HOST", "", trial.RELAY_LOG
+    ),
+    "mysql": _Dialect(
+        "REPLICA",
+        "CHANGE REPLICATION SOURCE TO",
+        "SOURCE_HOST",
+        "FOR CHANNEL 'hadb'",
+        f"{trial.RELAY_LOG}-hadb",
+    ),
+}
+
+
+class Replay:
+    """Brings the trial server forward, in as many steps as needed.
+
+    copy
+        Its data directory.
+    remedy
+        What to do when the disk of that fills up.
+    """
+
+    def __init__(self, run_all: RunAll, copy: Path, remedy: str, tell: progress.Tell) -> None:
+        self._run_all, self._copy, self._remedy, self._tell = run_all, copy, remedy, tell
+        self._sql = _DIALECTS[trial.flavour()]
+        self._relay_log = copy / f"{self._sql.relay_log}.000001"
+        self._applied: list[Segment] = []
+        self._events: dict[events.Event, str] | None = None
+        self._position = ""
+
+    def apply(self, segments: Sequence[Segment]) -> None:
+        """Apply binlogs. Raises Refused with the commit that fails, and before the disk is full."""
+        meter = progress.Meter(self._tell, "Replaying binlogs", sum(one.end - one.start for one in segments))
+        for segment in segments:
+            if self._events is None:
+                self._begin()
+            self._play(segment, meter)
+            self._applied.append(segment)
+
+    def finish(self) -> list[str]:
+        """Remove what would show that the server has been a replica, and return warnings."""
+        if self._events is None:
+            return []
+        self._execute(f"RESET {self._sql.replica} ALL {self._sql.channel}")
+        if trial.flavour() == "mariadb":
+            self._execute(f"SET GLOBAL gtid_slave_pos = {db_sql.text(self._position)}")
+        for path in self._copy.glob(f"{trial.RELAY_LOG}*"):
+            path.unlink()
+        return events.enable_again(self._run_all, self._events, self._applied)
+
+    def _begin(self) -> None:
+        sql, self._events = self._sql, events.statuses(self._run_all)
+        self._position = gtids.replica_position(self._run_all)
+        # The host is never asked. The flush closes the first relay log, so that it can be replaced.
+        self._execute(f"{sql.change} {sql.host} = 'none' {sql.channel}; FLUSH RELAY LOGS {sql.channel}")
+
+    def _play(self, segment: Segment, meter: progress.Meter) -> None:
+        head = binlog.head(segment.path)
+        start = max(segment.start, len(head))
+        end = self._write(head, segment._replace(start=start))
+        # The first event of a binlog may say that the server has restarted, which drops temporary tables.
+        at = len(head) if segment.start else _FIRST_EVENT
+        sql, name = self._sql, db_sql.text(self._relay_log.name)
+        self._execute(f"{sql.change} RELAY_LOG_FILE = {name}, RELAY_LOG_POS = {at} {sql.channel}")
+        status = self._run("STRICT", at, end, meter)
+        if status["Last_SQL_Errno"] == _MISSING_ROW and self._is_about_memory_table(status["Last_SQL_Error"]):
+            # No backup has the rows of such a table, and the next start of the server empties it anyway.
+            status = self._run("IDEMPOTENT", int(status["Relay_Log_Pos"]), end, meter)
+        reached = int(status["Relay_Log_Pos"]) if status["Relay_Log_File"] == self._relay_log.name else end
+        if reached < end or status["Last_SQL_Errno"] != "0":
+            done = segment._replace(end=start + max(0, reached - len(head)))
+            raise self._failure(done, status["Last_SQL_Error"] or "the SQL thread has stopped")
+
+    def _write(self, head: bytes, segment: Segment) -> int:
+        """Make a segment the relay log, and return the size of that."""
+        share.refuse_full(self._copy, segment.end - segment.start, self._remedy)
+        with self._relay_log.open("wb") as relay_log:
+            relay_log.write(head)
+            for offset in range(segment.start, segment.end, _CHUNK):
+                size = min(_CHUNK, segment.end - offset)
+                # Closed before the write: a share that hangs must not keep a file of the volume open.
+                with untrusted.opened(segment.path) as log:
+                    data = os.pread(log.fileno(), size, offset) if binlog.head_of(log) == head else b""
+                if len(data) != size:
+                    raise HadbError(f"{segment.path} has changed while it was replayed")
+                relay_log.write(data)
+            return relay_log.tell()
+
+    def _run(self, mode: str, at: int, end: int, meter: progress.Meter) -> dict[str, str]:
+        """Let the thread run to the end of the relay log, and return its status when it has stopped."""
+        sql, pause = self._sql, _SHORTEST_PAUSE
+        goal = f"RELAY_LOG_FILE = {db_sql.text(self._relay_log.name)}, RELAY_LOG_POS = {end}"
+        self._execute(
+            f"SET GLOBAL {sql.replica}_exec_mode = {mode}; START {sql.replica} SQL_THREAD UNTIL {goal} {sql.channel}"
+        )
+        while (status := self._status())[f"{sql.replica.title()}_SQL_Running"] == "Yes":
+            meter.add(max(0, int(status["Relay_Log_Pos"]) - at))
+            at = max(at, int(status["Relay_Log_Pos"]))
+            if files.room(self._copy) < share.RESERVE:
+                share.refuse_full(self._copy, 0, self._remedy)
+            time.sleep(pause)
+            pause = min(pause * 1.2, _LONGEST_PAUSE)
+        meter.add(end - at)
+        return status
+
+    def _status(self) -> dict[str, str]:
+        # Not raw: the error may have tabs and line breaks.
+        client = [
+            word for word in db_server.local_client(db_client.program(), trial.SOCKET) if word != "--raw"
+        ]
+        asked = f"SHOW {self._sql.replica} STATUS {self._sql.channel};\n"
+        names, values = run(self._run_all, [*client, "--column-names"], stdin=asked).out.split("\n")[:2]
+        # Salt strips the tabs of empty columns at the end.
+        return dict(zip(names.split("\t"), values.split("\t"), strict=False))
+
+    def _is_about_memory_table(self, error: str) -> bool:
+        tables = db_client.query(self._run_all, _IN_MEMORY, trial.SOCKET)
+        return any(f" on table {table['name']};" in error for table in tables)
+
+    def _failure(self, done: Segment, error: str) -> Refused:
+        """Return what an operator needs to know of the commit behind a segment."""
+        failed = next(binlog.commits(done.path, done.end), None)
+        # The error ends with the whole statement, which may have a password.
+        why = re.split(r"\. (?:Default database|Query): '", error)[0]
+        if not failed:
+            return Refused(f"the replay fails behind offset {done.end} of {done.path}: {why}")
+        statements = "; ".join(binlog.statements(Segment(done.path, failed.start, failed.end)))
+        shown = _SECRET.sub(r"\1 (hidden)", " ".join(statements.split()))[:_SHOWN]
+        last = commits.last([*self._applied, done])
+        return Refused(
+            f"the replay fails at commit {failed.name} of {told(failed.time)}{shown and f', `{shown}`'}: {why}",
+            f"until={last.name} has all before it, up to {told(last.time)}"
+            if last
+            else "leave `until` out, which restores the backup alone",
+        )
+
+    def _execute(self, sql: str) -> None:
+        db_client.execute(self._run_all, f"{sql};\n", trial.SOCKET)

@@ -1,0 +1,51 @@
+# The copy of the backups in a restic repository; without hadb:backup:offsite nothing is installed. No secret is in this SLS or in its result.
+# Scope: node. Safe to run again; a copy that is under way goes on.
+{% from "hadb/release.jinja" import release with context %}
+{% from "hadb/map.jinja" import hadb with context %}
+{% set systemd, units = "/etc/systemd/system/", ("hadb-offsite.timer", "hadb-offsite.service") %}
+{% if hadb.backup.offsite is defined %}
+{% set offsite = hadb.backup.offsite %}
+include:
+  - hadb.database.backup
+
+hadb offsite copy has its credentials:
+  dbbackup.offsite_configured:
+    - name: {{ offsite.repository | json }}
+    - keep_days: {{ offsite.keep_days }}
+    - environment: {{ offsite.get("environment", {}) | list | json }}
+    - ssh_key: {{ offsite.ssh_key is defined }}
+    - ssh_host_key: {{ offsite.get("ssh_host_key", "") | json }}
+{% for unit in units %}
+hadb offsite copy has {{ unit }}:
+  file.managed:
+    - name: {{ systemd ~ unit }}
+    - source: salt://hadb/files/{{ unit }}
+    - template: jinja
+    - context: {{ {"every": offsite.every, "release": release} | json }}
+    - user: root
+    - group: root
+    - mode: '0644'
+{% endfor %}
+hadb offsite copy is scheduled:
+  hadb_unit.running:
+    - name: hadb-offsite.timer
+    - watch:
+{% for unit in units %}
+      - file: hadb offsite copy has {{ unit }}
+{% endfor %}
+    - require:
+      - dbbackup: hadb offsite copy has its credentials
+      - sls: hadb.database.backup
+{% elif salt["file.file_exists"]("/etc/hadb/offsite.json") %}
+{% for unit in units if salt["file.file_exists"](systemd ~ unit) %}
+hadb leaves no running {{ unit }}:
+  service.dead:
+    - name: {{ unit }}
+    - enable: False
+{% endfor %}
+{% for path in (systemd ~ units[0], systemd ~ units[1], "/var/lib/hadb/restic", "/etc/hadb/offsite.json") %}
+hadb leaves no {{ path }}:
+  file.absent:
+    - name: {{ path }}
+{% endfor %}
+{% endif %}

@@ -1,0 +1,110 @@
+"""The pages about a dropped table, a replica and a restore without hadb, typed as they stand."""
+
+from __future__ import annotations
+
+import re
+import signal
+
+import pytest
+from backup_site import PLACE, mariadb
+from plain_server import PlainServer, Replica, blocks
+
+ROWS = "SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.sold"
+
+
+@pytest.fixture
+def beside(site, tmp_path):
+    made = []
+
+    def prepare(kind, page):
+        made.append(kind(site.suite, tmp_path / "beside").prepare(page))
+        return made[-1]
+
+    yield prepare
+    for one in made:
+        one.close()
+
+
+def seed(replica, site):
+    name = site.backup()
+    replica.receive(site.share)
+    replica.seed(name, "127.0.0.1", site.port)
+
+
+@mariadb
+def test_a_dropped_table_is_found_and_fetched_from_a_copy(site):
+    find, _, fetch, *_ = blocks("undo-a-mistake.md", "sh")
+    site.query("CREATE DATABASE nova", "CREATE TABLE nova.instance_faults AS SELECT 1 AS id")
+    site.backup()
+    site.query("USE nova", "INSERT INTO instance_faults VALUES (2)", "DROP TABLE instance_faults")
+    site.insert(3)
+    last_good, _ = re.findall(r"GTID (\S+)", site.run(["sh", "-ec", find]).stdout)
+    site.call("dbbackup.copy", PLACE, until=last_good)
+    site.run(["sh", "-ec", fetch])
+    assert (site.query("SELECT id FROM nova.instance_faults"), site.rows()) == (((1,), (2,)), [1, 2, 3])
+
+
+@mariadb
+def test_a_backup_and_its_binlogs_are_restored_without_hadb(site, beside):
+    name = site.backup()
+    site.fail("CREATE USER u", "DROP USER u, nobody")
+    site.insert(3)
+    site.restart(signal.SIGKILL)
+    site.insert(4)
+    site.archive()
+    plain = beside(PlainServer, "restore-without-hadb.md")
+    plain.receive(site.share)
+    restore, finish = blocks("restore-without-hadb.md", "sh")
+    assert "has read all relay log" in plain.type(restore, name)
+    plain.type(finish)
+    assert plain.sql(ROWS) == "1,2,3,4"
+
+
+@mariadb
+@pytest.mark.parametrize("log", ["binlog", "/dbmnt/logs/bin", "mysql-bin.log"])
+def test_a_replica_that_is_ahead_of_a_restore_stops_until_it_is_seeded_again(site, beside, log):
+    (site.work / "dbmnt/logs").mkdir()
+    site.run(["chown", "mysql", "/dbmnt/logs"])
+    site.restart(log_bin=log)
+    site.query(
+        "CREATE USER replica IDENTIFIED BY 'change-me-replica'", "GRANT REPLICATION SLAVE ON *.* TO replica"
+    )
+    replica = beside(Replica, Replica.PAGE)
+    seed(replica, site)
+    site.insert(3)
+    fork = site.last_commit()
+    site.restart(signal.SIGKILL, log_bin=log)
+    site.insert(4)
+    replica.wait_answer(ROWS, "1,2,3,4")
+
+    # It asks again only when the restored database has made more commits than it is ahead.
+    replica.sql("STOP REPLICA")
+    site.restore(fork)
+    site.insert(5, 6, 7)
+    replica.sql("START REPLICA")
+    replica.wait_status("Got fatal error 1236")
+    assert replica.sql(ROWS) == "1,2,3,4"
+
+    seed(replica, site)
+    site.insert(8)
+    replica.wait_answer(ROWS, "1,2,3,5,6,7,8")
+    site.call("dbbackup.undo", PLACE)
+    site.insert(9)
+    replica.wait_status("Got fatal error 1236")
+
+
+@pytest.mark.parametrize("site", ["sid"], indirect=True)
+def test_mysql_gives_no_gtid_twice_and_lacks_one_in_every_replica(site):
+    site.restart(gtid_mode="ON", enforce_gtid_consistency="ON")
+    site.backup()
+    site.insert(3)
+    ((fork,),) = site.query("SELECT @@gtid_executed")
+    sources = {site.query("SELECT @@server_uuid")}
+    for row in (4, 5):
+        ((had,),) = site.query("SELECT @@gtid_executed")
+        site.restore(re.sub(r":\d+-", ":", fork))
+        site.insert(row)
+        assert site.rows() == [1, 2, 3, row]
+        assert site.query(f"SELECT GTID_SUBSET(@@gtid_purged, '{had}')") == ((0,),)
+        sources.add(site.query("SELECT @@server_uuid"))
+    assert len(sources) == 3

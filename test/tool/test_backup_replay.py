@@ -1,0 +1,254 @@
+"""Point-in-time recovery on real servers, through what real databases contain."""
+
+from __future__ import annotations
+
+import re
+import time
+
+import pytest
+from backup_site import FORMAT_2, PLACE, any_server, mariadb, tick
+from database_chroot import Failed
+
+HALF_FAILING = (
+    "DROP TABLE a, nope",
+    "DROP USER u, nobody",
+    "CREATE USER fresh, v",
+    "INSERT INTO old VALUES (1), (2), (1), (3)",
+    "REVOKE ALL, GRANT OPTION FROM nobody",
+    "DROP VIEW seen, nope",
+)
+OUTCOME = (
+    "SELECT table_name FROM information_schema.tables WHERE table_schema = 'shop'"
+    " UNION ALL SELECT user FROM mysql.user UNION ALL SELECT CONCAT(id) FROM shop.old ORDER BY 1"
+)
+
+
+def offered(failure):
+    return re.findall(r"until=([^'\s;,]+)", str(failure.value))
+
+
+@any_server
+def test_statements_that_half_fail_are_replayed_as_they_went(site):
+    site.backup()
+    site.query(
+        "USE shop",
+        "CREATE TABLE a (id INT)",
+        "CREATE TABLE old (id INT PRIMARY KEY) ENGINE=MyISAM",
+        "CREATE VIEW seen AS SELECT 1",
+        "CREATE USER u, v",
+        "CREATE PROCEDURE p() BEGIN /* why */ DO 1; END",
+        "SET innodb_strict_mode = 0",
+        "CREATE TABLE odd (id INT) ROW_FORMAT=DYNAMIC KEY_BLOCK_SIZE=8",
+    )
+    for statement in HALF_FAILING:
+        site.fail("USE shop", "SET binlog_format = MIXED", statement)
+    site.query("INSERT INTO shop.sold VALUES (3, REPEAT('x', 15000000))")
+    outcome = site.query(OUTCOME)
+    assert site.restore("now")["warnings"] == []
+    assert (site.rows(), site.query(OUTCOME)) == ([1, 2, 3], outcome)
+    assert "/* why */" in site.query("SHOW CREATE PROCEDURE shop.p")[0][2]
+    assert site.query("SHOW REPLICA STATUS") == ()
+    assert not [path.name for path in site.datadir.iterdir() if "relay" in path.name]
+
+
+@any_server
+def test_rows_do_not_depend_on_what_no_backup_has(site):
+    site.query(
+        "USE shop",
+        "CREATE TABLE cache (id INT PRIMARY KEY) ENGINE=MEMORY",
+        "INSERT INTO cache VALUES (3), (9)",
+    )
+    with site.connect() as client, client.cursor() as cursor:
+        cursor.execute("CREATE TEMPORARY TABLE shop.batch AS SELECT 4 AS id")
+        site.backup()
+        cursor.execute("DELETE FROM shop.cache WHERE id = 9")
+        cursor.execute("INSERT INTO shop.sold (id) SELECT id FROM shop.cache")
+        cursor.execute("INSERT INTO shop.sold (id) SELECT id FROM shop.batch")
+    site.restore("now")
+    assert site.rows() == [1, 2, 3, 4]
+
+
+@mariadb
+def test_a_temporary_table_in_statements_outlives_a_rotation_and_the_last_catch_up(site):
+    site.backup()
+    with site.connect() as client, client.cursor() as cursor:
+        cursor.execute("SET binlog_format = STATEMENT")
+        cursor.execute("CREATE TEMPORARY TABLE shop.batch AS SELECT 3 AS id")
+        site.query("FLUSH BINARY LOGS")
+        cursor.execute("INSERT INTO shop.sold (id) SELECT id FROM shop.batch")
+        site.restore("now")
+    assert site.rows() == [1, 2, 3]
+
+
+@any_server
+def test_backup_and_statements_that_1_0_0_has_archived_are_restored(site):
+    site.use_release(FORMAT_2)
+    site.restart(binlog_format="STATEMENT")
+    site.backup()
+    site.insert(3)
+    moment = tick()
+    site.query("DELETE FROM shop.sold")
+    site.restore(moment)
+    site.insert(4)
+    site.archive()
+    site.upgrade()
+    site.lose_volume()
+    site.restore("now")
+    assert site.rows() == [1, 2, 3, 4]
+
+
+@any_server
+def test_a_replay_that_fails_names_the_commit_and_the_last_one_before_it(site):
+    site.backup()
+    site.insert(3)
+    before = site.last_commit()
+    site.query("SET sql_log_bin = 0", "CREATE USER ghost")
+    site.query("ALTER USER ghost IDENTIFIED BY 'very-secret'")
+    failing = site.last_commit()
+    site.insert(4)
+    with pytest.raises(
+        Failed, match=f"fails at commit {failing} of .*`ALTER USER .*ghost.*: .*failed for"
+    ) as failure:
+        site.restore("now")
+    assert "very-secret" not in str(failure.value) and site.rows() == [1, 2, 3, 4]
+    assert offered(failure) == [before]
+    site.restore(before)
+    assert site.rows() == [1, 2, 3]
+
+
+@any_server
+def test_events_stay_enabled_and_a_disabled_one_is_not_started(site):
+    site.backup()
+    every = "ON SCHEDULE EVERY 1 DAY"
+    site.query("USE shop", f"CREATE EVENT tidy {every} DO DO 1", f"CREATE EVENT wipe {every} DISABLE DO DO 1")
+    (warning,) = site.restore("now")["warnings"]
+    enabled = site.query("SELECT event_name FROM information_schema.events WHERE status = 'ENABLED'")
+    assert enabled == (("tidy",),) and "`wipe`" in warning and "tidy" not in warning
+
+
+@any_server
+def test_some_databases_go_back_to_a_commit_and_the_others_go_on(site):
+    site.query("CREATE DATABASE bar", "CREATE TABLE bar.t (id INT)")
+    site.backup()
+    site.query(
+        "CREATE DATABASE `new`", "CREATE TABLE `new`.t (id INT PRIMARY KEY)", "INSERT INTO `new`.t VALUES (1)"
+    )
+    site.insert(3, 4)
+    before = site.last_commit()
+    site.query("DROP TABLE shop.sold", "DELETE FROM `new`.t", "INSERT INTO bar.t VALUES (7)")
+    with pytest.raises(Failed, match="with its binlogs holds no tables of a database shpo"):
+        site.restore_databases("shpo", before)
+    site.restore_databases("shop, new", before)
+    both = "SELECT id FROM `new`.t UNION ALL SELECT id FROM bar.t"
+    assert (site.rows(), site.query(both)) == ([1, 2, 3, 4], ((1,), (7,)))
+    site.restore("now")
+    assert (site.rows(), site.query(both)) == ([1, 2, 3, 4], ((1,), (7,)))
+
+
+@any_server
+def test_a_moment_in_the_future_or_behind_a_wrong_date_is_refused(site):
+    site.backup()
+    with pytest.raises(Failed, match="is in the future"):
+        site.restore(int(time.time()) + 3600)
+    with pytest.raises(Failed, match="no binlog has a commit 0-1-999"):
+        site.restore("0-1-999")
+    site.insert(3)
+    before = site.last_commit()
+    site.query(f"SET timestamp = {int(time.time()) + 86400}", "INSERT INTO shop.sold (id) VALUES (4)")
+    site.query("FLUSH BINARY LOGS")
+    site.insert(5, 6)
+    through, moment = site.last_commit(), tick()
+    site.insert(7)
+    with pytest.raises(Failed, match="does not show where") as failure:
+        site.restore(moment)
+    assert offered(failure) == [through, before]
+    site.restore(through)
+    assert site.rows() == [1, 2, 3, 4, 5, 6]
+
+
+def test_a_commit_that_is_dated_back_is_not_taken_for_one_before_the_moment(site):
+    site.backup()
+    site.insert(3)
+    before, moment = site.last_commit(), tick()
+    site.query(f"SET timestamp = {moment - 3600}", "DELETE FROM shop.sold")
+    with pytest.raises(Failed, match="before the commits that it follows") as failure:
+        site.restore(moment)
+    assert offered(failure) == [site.last_commit(), before]
+
+
+@mariadb
+def test_an_archive_that_is_shorter_than_its_record_offers_all_that_is_there(site):
+    site.backup()
+    site.insert(3)
+    site.archive()
+    log = site.share / site.timeline() / site.log()
+    copied = log.read_bytes()
+    site.insert(4)
+    site.archive()
+    site.stop_archiver()
+    site.lose_volume()
+    log.write_bytes(copied)
+    with pytest.raises(Failed, match="too early.*has all that is there") as failure:
+        site.restore("now")
+    site.restore(offered(failure)[-1])
+    assert site.rows() == [1, 2, 3]
+
+
+@any_server
+def test_a_filtered_binlog_is_reported_and_no_restore_claims_the_last_commit(site):
+    site.restart(binlog_do_db="bar")
+    site.backup()
+    site.insert(3)
+    assert "binlog_do_db=bar" in site.wait_told("[binlog-filtered]")
+    site.restart()
+    site.wait_told('"ok"')
+    done = site.restore("now", test=True)
+    assert (done["latest"], done["incomplete"]) == (False, True) and "binlog_do_db=bar" in done["warnings"][0]
+    site.backup()
+    done = site.restore("now", test=True)
+    assert (done["latest"], done["warnings"]) == (True, [])
+
+
+@any_server
+def test_clients_get_in_with_the_pillars_password_at_once(site):
+    site.query("CREATE USER nova IDENTIFIED BY 'the-one-before'")
+    site.backup()
+    site.pillar = {"hadb": {"database": {"accounts": {"nova": {"password": "the-rotated-one"}}}}}
+    assert site.restore(accounts=["nova@%", "nova@localhost"])["warnings"] == []
+    keys = {"nova@%": "hadb:database:accounts:nova:password"}
+    accounts = site.call("dbcontent.content", site.flavour, password_keys=keys)["accounts"]
+    assert accounts["nova@%"]["password"] is True and "nova@localhost" not in accounts
+
+
+@any_server
+def test_a_copy_is_read_only_off_the_volume_and_outlives_backups_until_it_is_removed(site):
+    site.backup()
+    site.insert(3)
+    moment = site.last_commit()
+    site.query("DROP TABLE shop.sold")
+    client = site.call("dbbackup.copy", PLACE, until=moment)["client"].split()
+    site.backup()
+    assert site.run([*client, "-N"], "SELECT id FROM shop.sold; SELECT @@skip_networking").stdout.split() == [
+        *"123",
+        "1",
+    ]
+    for statement in ("DELETE FROM shop.sold", "DROP DATABASE shop"):
+        assert re.search("READ ONLY|read-only", site.run(client, statement, check=False).stderr)
+    pid = (site.work / "run/hadb/copy/mysqld.pid").read_text().strip()
+    assert "/dbmnt" not in site.run(["ls", "-l", f"/proc/{pid}/cwd", f"/proc/{pid}/fd"]).stdout
+    with pytest.raises(Failed, match="a copy runs on this node already"):
+        site.call("dbbackup.copy", PLACE)
+    assert [site.call("dbbackup.copy", PLACE, remove=True)["removed"] for _ in range(2)] == [True, False]
+    assert site.run(client, check=False).returncode and not (site.work / "lib/copy").exists()
+
+
+def test_a_copy_is_refused_where_the_live_server_would_miss_memory_or_space(site):
+    site.backup()
+    for setting, words in (
+        ("innodb_buffer_pool_size", "MiB of memory"),
+        ("innodb_log_file_size", "to spare"),
+    ):
+        site.set(**{setting: "100T"})
+        with pytest.raises(Failed, match=words):
+            site.call("dbbackup.copy", PLACE)
+    assert not (site.work / "lib/copy").exists()
