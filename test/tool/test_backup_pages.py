@@ -77,10 +77,11 @@ def test_a_replica_that_is_ahead_of_a_restore_stops_until_it_is_seeded_again(sit
     site.insert(4)
     replica.wait_answer(ROWS, "1,2,3,4")
 
-    # It asks again only when the restored database has made more commits than it is ahead.
+    # It asks again only when the restored database has made more commits than it has seen.
     replica.sql("STOP REPLICA")
     site.restore(fork)
     site.insert(5, 6, 7)
+    site.query(*["FLUSH PRIVILEGES"] * 20)
     replica.sql("START REPLICA")
     replica.wait_status("Got fatal error 1236")
     assert replica.sql(ROWS) == "1,2,3,4"

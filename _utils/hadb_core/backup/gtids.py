@@ -58,7 +58,7 @@ def renew_mariadb(new: instance.Volume, datadir: Path, config: str, known: Colle
     if not (new.datadir / db_datadir.SIGNS["mariadb"]).exists() or (logs and not is_elsewhere):
         return []
     # The server reads this file when its index lists no binlog.
-    state, owner = base if base.suffix else base.with_suffix(".state"), new.datadir.stat()
+    state, owner = base.with_suffix(".state"), new.datadir.stat()
     every = {*known, *_DOMAIN.findall(untrusted.text(state)), settings.get("gtid_domain_id", "0")}
     last = f"{settings.get('server_id', 1)}-{int(time.time()) * _PER_SECOND}"
     lines = "".join(f"{domain}-{last}\n" for domain in sorted(every))
