@@ -36,14 +36,16 @@ hadb offsite copy is scheduled:
     - require:
       - dbbackup: hadb offsite copy has its credentials
       - sls: hadb.database.backup
-{% elif salt["file.file_exists"]("/etc/hadb/offsite.json") %}
+{% else %}
 {% for unit in units if salt["file.file_exists"](systemd ~ unit) %}
 hadb leaves no running {{ unit }}:
   service.dead:
     - name: {{ unit }}
     - enable: False
 {% endfor %}
-{% for path in (systemd ~ units[0], systemd ~ units[1], "/var/lib/hadb/restic", "/etc/hadb/offsite.json") %}
+{% set credentials = "/etc/hadb/offsite.json" %}
+{% set others = [systemd ~ units[0], systemd ~ units[1], "/var/lib/hadb/restic"] if salt["file.file_exists"](credentials) else [] %}
+{% for path in others + [credentials] %}
 hadb leaves no {{ path }}:
   file.absent:
     - name: {{ path }}

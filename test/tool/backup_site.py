@@ -7,6 +7,7 @@ import datetime
 import json
 import math
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -131,10 +132,11 @@ class Site(Node):
             self.query(*statements)
 
     def last_commit(self) -> str:
-        """Return its GTID, or where MySQL has none its place."""
+        """Return its GTID."""
         if self.flavour == "mariadb":
             return self.query("SELECT @@gtid_binlog_pos")[0][0]
-        return "{}:{}".format(*self.query("SHOW BINARY LOGS")[-1])
+        ((source, executed),) = self.query("SELECT @@server_uuid, @@gtid_executed")
+        return f"{source}:{re.search(rf'{source}:[0-9:-]*?([0-9]+)(,|$)', executed)[1]}"
 
     def purge(self) -> None:
         """Let all binlogs but the newest expire."""

@@ -250,8 +250,6 @@ class Model:
             is_in_doubt = (
                 self.seen["jumps"] and until in self.moments and "does not show where" in str(refusal)
             )
-            # Without a GTID, a place in a binlog may be on several timelines.
-            is_in_doubt |= self.site.flavour == "mysql" and "several timelines" in str(refusal)
             assert is_in_doubt or self.has_reason(name, target, wanted), refusal
             assert self.identity() == before, "it refused, and changed something"
             self.seen["refused"] += 1

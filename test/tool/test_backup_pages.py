@@ -95,15 +95,26 @@ def test_a_replica_that_is_ahead_of_a_restore_stops_until_it_is_seeded_again(sit
 
 
 @pytest.mark.parametrize("site", ["sid"], indirect=True)
+def test_without_gtids_a_commit_of_mysql_is_named_by_its_place(site):
+    site.restart(gtid_mode="OFF")
+    site.backup()
+    site.insert(3)
+    place = "{}:{}".format(*site.query("SHOW BINARY LOGS")[-1])
+    site.insert(4)
+    site.restore(place)
+    assert site.rows() == [1, 2, 3]
+
+
+@pytest.mark.parametrize("site", ["sid"], indirect=True)
 def test_mysql_gives_no_gtid_twice_and_lacks_one_in_every_replica(site):
     site.restart(gtid_mode="ON", enforce_gtid_consistency="ON")
     site.backup()
     site.insert(3)
-    ((fork,),) = site.query("SELECT @@gtid_executed")
+    fork = site.last_commit()
     sources = {site.query("SELECT @@server_uuid")}
     for row in (4, 5):
         ((had,),) = site.query("SELECT @@gtid_executed")
-        site.restore(re.sub(r":\d+-", ":", fork))
+        site.restore(fork)
         site.insert(row)
         assert site.rows() == [1, 2, 3, row]
         assert site.query(f"SELECT GTID_SUBSET(@@gtid_purged, '{had}')") == ((0,),)

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from hadb_core import files, untrusted
 from hadb_core.backup import binlog, commits, events, gtids, progress, share, trial
-from hadb_core.backup.binlog import Segment
+from hadb_core.backup.binlog import Commit, Segment
 from hadb_core.backup.timelines import told
 from hadb_core.database import db_server, db_sql
 from hadb_core.effects import db_client
@@ -27,6 +27,10 @@ _MISSING_ROW = "1032"
 _IN_MEMORY = (
     "SELECT JSON_OBJECT('name', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME)) FROM information_schema.TABLES"
     " WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE';\n"
+)
+_OF_WORKERS = (
+    "SELECT JSON_OBJECT('error', LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker"
+    " WHERE LAST_ERROR_NUMBER <> 0;\n"
 )
 
 
@@ -105,13 +109,21 @@ class Replay:
         sql, name = self._sql, db_sql.text(self._relay_log.name)
         self._execute(f"{sql.change} RELAY_LOG_FILE = {name}, RELAY_LOG_POS = {at} {sql.channel}")
         status = self._run("STRICT", at, end, meter)
-        if status["Last_SQL_Errno"] == _MISSING_ROW and self._is_about_memory_table(status["Last_SQL_Error"]):
+        if status["Last_SQL_Errno"] == _MISSING_ROW and self._is_about_memory_table(self._error(status)):
             # No backup has the rows of such a table, and the next start of the server empties it anyway.
             status = self._run("IDEMPOTENT", int(status["Relay_Log_Pos"]), end, meter)
+        error = self._error(status)
         reached = int(status["Relay_Log_Pos"]) if status["Relay_Log_File"] == self._relay_log.name else end
-        if reached < end or status["Last_SQL_Errno"] != "0":
-            done = segment._replace(end=start + max(0, reached - len(head)))
-            raise self._failure(done, status["Last_SQL_Error"] or "the SQL thread has stopped")
+        # MySQL's position may lag behind the commit that has failed, and passes no event that follows the last one.
+        named = re.search(r"end_log_pos (\d+)", error)
+        rest = (
+            binlog.commits(segment.path, start + max(0, reached - len(head))) if reached < end else iter(())
+        )
+        failed = next((one for one in rest if one.end >= int(named[1] if named else 0)), None)
+        if failed and failed.end <= segment.end:
+            raise self._failure(segment, failed, error or "the SQL thread has stopped")
+        if error:
+            raise HadbError(f"the replay of {segment.path} fails: {error}")
 
     def _write(self, head: bytes, segment: Segment) -> int:
         """Make a segment the relay log, and return the size of that."""
@@ -159,18 +171,20 @@ class Replay:
         tables = db_client.query(self._run_all, _IN_MEMORY, trial.SOCKET)
         return any(f" on table {table['name']};" in error for table in tables)
 
-    def _failure(self, done: Segment, error: str) -> Refused:
-        """Return what an operator needs to know of the commit behind a segment."""
-        failed = next(binlog.commits(done.path, done.end), None)
-        # The error ends with the whole statement, which may have a password.
-        why = re.split(r"\. (?:Default database|Query): '", error)[0]
-        if not failed:
-            return Refused(f"the replay fails behind offset {done.end} of {done.path}: {why}")
-        statements = "; ".join(binlog.statements(Segment(done.path, failed.start, failed.end)))
+    def _error(self, status: dict[str, str]) -> str:
+        """Return why the thread has stopped, without the statement, which may have a password."""
+        error = status["Last_SQL_Error"]
+        if error and trial.flavour() == "mysql":
+            workers = db_client.query(self._run_all, _OF_WORKERS, trial.SOCKET)
+            error = workers[0]["error"] if workers else error
+        return re.split(r"\. (?:Default database|Query): '", error)[0]
+
+    def _failure(self, segment: Segment, failed: Commit, error: str) -> Refused:
+        statements = "; ".join(binlog.statements(Segment(segment.path, failed.start, failed.end)))
         shown = _SECRET.sub(r"\1 (hidden)", " ".join(statements.split()))[:_SHOWN]
-        last = commits.last([*self._applied, done])
+        last = commits.last([*self._applied, segment._replace(end=failed.start)])
         return Refused(
-            f"the replay fails at commit {failed.name} of {told(failed.time)}{shown and f', `{shown}`'}: {why}",
+            f"the replay fails at commit {failed.name} of {told(failed.time)}{shown and f', `{shown}`'}: {error}",
             f"until={last.name} has all before it, up to {told(last.time)}"
             if last
             else "leave `until` out, which restores the backup alone",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import time
 import urllib.parse
 from collections.abc import Collection, Sequence
@@ -19,7 +20,7 @@ from hadb_core.process import RunAll, run
 _UNFINISHED = ".hadb-unfinished"
 _LOCK_TIMEOUT = "ERROR 1205 "
 _DATABASES = (
-    "SELECT JSON_OBJECT('name', SCHEMA_NAME, 'folder', HEX(CONVERT(SCHEMA_NAME USING filename)))"
+    "SELECT JSON_OBJECT('name', SCHEMA_NAME /*M! , 'folder', HEX(CONVERT(SCHEMA_NAME USING filename)) */)"
     " FROM information_schema.SCHEMATA;\n"
 )
 _OPEN_TRANSACTIONS = (
@@ -169,7 +170,8 @@ class Replacement:
             # What the server cannot read, a specialist may.
             kept = old.with_suffix(".files")
             kept.mkdir(mode=0o700)
-            run(self._run_all, ["cp", "--recursive", *map(str, self._live.values()), str(kept)], timeout=None)
+            for folder in filter(Path.exists, self._live.values()):
+                run(self._run_all, ["cp", "--recursive", str(folder), str(kept)], timeout=None)
             self.warnings.append(
                 f"{old} lacks what could not be read ({manifest.some(faults)}); the old files are in {kept}"
             )
@@ -201,4 +203,12 @@ def _folders(run_all: RunAll, socket: str) -> dict[str, Path]:
     """Return the directory of each database of a server."""
     datadir = Path(db_client.datadir(run_all, socket))
     rows = db_client.query(run_all, _DATABASES, socket)
-    return {row["name"]: datadir / bytes.fromhex(row["folder"]).decode() for row in rows}
+    return {
+        row["name"]: datadir / (bytes.fromhex(row.get("folder", "")).decode() or _encoded(row["name"]))
+        for row in rows
+    }
+
+
+def _encoded(name: str) -> str:
+    """Return the directory of a database of MySQL, which does not tell; it is right for names in ASCII."""
+    return re.sub(r"\W", lambda found: f"@{ord(found[0]):04x}", name, flags=re.ASCII)

@@ -135,6 +135,8 @@ RUNNER = (
            and float(a["outage"][k.passive].split()[0]) < 5 < float(a["outage"][k.active].split()[0])),
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),
     Runner("hadb.backup", MASTER, {"test": True}, lambda a, k: a == {"backups": {}, "restorable": []}, pillar=_backups),
+    Runner("hadb.copy", MASTER, {"remove": True}, lambda a, k: a["result"].startswith("No copy on "), pillar=_backups),
+    Runner("hadb.offsite", MASTER, {"test": True}, lambda a, k: False, raises="no restic repository", pillar=_backups),
     Runner("hadb.restore", MASTER, {}, lambda a, k: False, raises="no backup", pillar=_backups),
     Runner("hadb.report", MASTER, {"name": "/tmp/hadb-test", "hours": 1}, lambda a, k: a["files"] > 40 and "not in it" not in a,
            shows="tar -tzf /tmp/hadb-test.tar.gz | grep -q db2/journal.txt", undo="rm /tmp/hadb-test.tar.gz"),

@@ -23,9 +23,11 @@ RUNNERS = {
 ACTS = {
     "adopt": ["db1", "db2", "yes=True"],
     "backup": [],
+    "copy": [],
     "deploy": [],
     "drill": ["yes=yes"],
     "maintain": [],
+    "offsite": [],
     "pending": ["apply=1"],
     "restore": [],
     "rotate": ["key=True"],
@@ -53,7 +55,7 @@ class Read(BaseException):
 def changes(monkeypatch, tmp_path):
     """Return what tells whether a command line changes anything."""
     nodes = healthy(monkeypatch, **{name.replace(".", "_"): both(said) for name, said in READS.items()})
-    nodes.settings["backup"]["directory"] = "/backup"
+    nodes.settings["backup"] |= {"directory": "/backup", "offsite": {}}
 
     def ask(minions, function, **how):
         if function in READS or how["arg"] in ([["cluster", "takeover"]], [["unfit"]]):

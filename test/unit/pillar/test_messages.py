@@ -560,7 +560,7 @@ REFUSED = [
         "{server: [mariadb-server]}",
         snapshot(
             [
-                "hadb:packages:server: unknown key; remove it. Known here: backup, base, bond, cluster, database_mariadb, database_mysql, fencing, fencing_curl, fencing_redfish, quorum_device, reservations, sbd, storage, xfs"
+                "hadb:packages:server: unknown key; remove it. Known here: backup, base, bond, cluster, database_mariadb, database_mysql, fencing, fencing_curl, fencing_redfish, offsite, quorum_device, reservations, sbd, storage, xfs"
             ]
         ),
     ),

@@ -27,7 +27,7 @@ def test_every_package_has_the_name_that_the_system_gives_it(release: str) -> No
     if release in ("12", "13"):
         del wanted["database_mysql"]  # which Debian has in its unstable suite only
     else:
-        for group in ("fencing_curl", "xfs", "quorum_device", "sbd"):
+        for group in ("fencing_curl", "xfs", "quorum_device", "sbd", "offsite"):
             del wanted[group]  # which were not looked up in Ubuntu's lists
     assert set(chain(*wanted.values())) - set(KNOWN[release]) == set()
 
