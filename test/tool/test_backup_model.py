@@ -66,6 +66,8 @@ class Model:
         self.unarchived: set[tuple[str, str]] = set()
         self.kept_from, self.archiving, self.seen = 0.0, True, Counter()
         self.session = None
+        # A release is asked only for what it offers, so that it fails for its results.
+        self.is_today = site.formula == "/mnt"
 
     def play(self) -> None:
         self.site.query(*SET_UP)
@@ -224,7 +226,7 @@ class Model:
 
     def restore_shop(self) -> None:
         self.catch_up()
-        if reached := self.attempt(functools.partial(self.site.restore_databases, "shop")):
+        if reached := self.attempt(functools.partial(self.site.restore_databases, "shop"), self.is_today):
             _, wanted = reached
             assert self.picture() == {"shop": wanted.shop, "other": self.now.other}
             # The load may have filled a binlog.
@@ -235,12 +237,15 @@ class Model:
             self.unarchived.update(passed)
             self.seen["restored one"] += 1
 
-    def attempt(self, restore) -> tuple[dict, State] | None:
+    def attempt(self, restore, takes_until: bool = True) -> tuple[dict, State] | None:
         """Return the answer of a restore and the state that it was asked for, or nothing where it rightly refuses."""
         target = self.dice.choice(["now", "now", "backup", *[self.dice.choice(list(self.moments))] * 4])
+        target = target if takes_until else "backup"
         name = self.dice.choice(list(self.backups)) if target == "backup" else ""
         wanted = self.backups[name][1] if name else self.moments.get(target, self.now)
-        until = wanted.commit if target in self.moments and self.dice.random() < 0.3 else target
+        until = (
+            wanted.commit if target in self.moments and self.dice.random() < 0.3 and self.is_today else target
+        )
         before = self.identity()
         print(" ", target, until, name)
         try:

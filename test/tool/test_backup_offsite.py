@@ -28,7 +28,9 @@ def connect(site, password=PASSWORD):
 
 
 def restic(site, *words):
-    return site.run(["restic", "--repo=/run/vault", "--no-cache", *words], PASSWORD).stdout
+    return site.run(
+        ["restic", "--repo=/run/vault", "--no-cache", "--password-file=/dev/stdin", *words], PASSWORD
+    ).stdout
 
 
 def rebuild(site, sites, password=PASSWORD):
