@@ -72,7 +72,7 @@ class Model:
     def play(self) -> None:
         self.site.query(*SET_UP)
         drawn = self.dice.choices(list(WEIGHTS), list(WEIGHTS.values()), k=STEPS)
-        for name in ("write", "backup", "moment", *drawn, "write", "restore"):
+        for name in ("write", "backup", "moment", "half_fail", "restore_all", *drawn, "write", "restore"):
             print(name, sorted(self.now.rows))
             getattr(self, name)()
             self.note()
@@ -213,10 +213,13 @@ class Model:
         top = path.relative_to(self.site.share).parts[0]
         self.damaged.add((top, path.name) if top.startswith("log-") else top)
 
-    def restore(self) -> None:
+    def restore_all(self) -> None:
+        self.restore("now")
+
+    def restore(self, target: str = "") -> None:
         self.catch_up()
         logs = self.on_volume()
-        if reached := self.attempt(self.site.restore):
+        if reached := self.attempt(self.site.restore, target):
             done, wanted = reached
             assert self.site.rows() == sorted(wanted.rows)
             assert self.picture() == {"shop": wanted.shop, "other": wanted.other}
@@ -226,7 +229,9 @@ class Model:
 
     def restore_shop(self) -> None:
         self.catch_up()
-        if reached := self.attempt(functools.partial(self.site.restore_databases, "shop"), self.is_today):
+        if reached := self.attempt(
+            functools.partial(self.site.restore_databases, "shop"), "" if self.is_today else "backup"
+        ):
             _, wanted = reached
             assert self.picture() == {"shop": wanted.shop, "other": self.now.other}
             # The load may have filled a binlog.
@@ -237,10 +242,11 @@ class Model:
             self.unarchived.update(passed)
             self.seen["restored one"] += 1
 
-    def attempt(self, restore, takes_until: bool = True) -> tuple[dict, State] | None:
+    def attempt(self, restore, target: int | str) -> tuple[dict, State] | None:
         """Return the answer of a restore and the state that it was asked for, or nothing where it rightly refuses."""
-        target = self.dice.choice(["now", "now", "backup", *[self.dice.choice(list(self.moments))] * 4])
-        target = target if takes_until else "backup"
+        target = target or self.dice.choice(
+            ["now", "now", "backup", *[self.dice.choice(list(self.moments))] * 4]
+        )
         name = self.dice.choice(list(self.backups)) if target == "backup" else ""
         wanted = self.backups[name][1] if name else self.moments.get(target, self.now)
         until = (

@@ -50,9 +50,14 @@ def renew_mariadb(new: instance.Volume, datadir: Path, config: str, known: Colle
     A replica may be ahead of the archive, so no number that hadb can read is known to be unused.
     """
     settings = db_config.of_server(files.text(config))
-    base = datadir / (settings.get("log_bin") or new.basename or "binlog")
+    # The server's account can write the record of the name, and links in the data directory.
+    base = datadir / (settings.get("log_bin") or Path(new.basename).name or "binlog")
     is_elsewhere = not base.is_relative_to(datadir)
     base = base if is_elsewhere else new.datadir / base.relative_to(datadir)
+    if not is_elsewhere and not base.parent.resolve().is_relative_to(new.datadir.resolve()):
+        return [
+            f"{base.parent} is a link out of the data directory, so a replica may not notice this restore"
+        ]
     logs = instance.logs_of(new._replace(basename=str(base.with_suffix(""))))
     # Data that an undo brings back has binlogs of its own, and continues them.
     if not (new.datadir / db_datadir.SIGNS["mariadb"]).exists() or (logs and not is_elsewhere):

@@ -22,7 +22,7 @@ def spare(config: str) -> int:
 def buffer_pool(config: str) -> int:
     """Return the size of the buffer pool for a replay: a quarter of what is spare, at most the live server's."""
     live = db_memory.buffers(db_config.of_server(files.text(config)))["innodb_buffer_pool_size"]
-    return max(_SMALLEST_POOL, min(live, spare(config) // 4))
+    return max(_SMALLEST_POOL, min(live, spare(config) // 4) >> 20 << 20)
 
 
 def _bytes(listing: str, name: str) -> int:

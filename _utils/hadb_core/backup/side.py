@@ -48,8 +48,8 @@ def place_for(able: Recovery, route: Route, config: str) -> Path:
     for place, free in room.items():
         if free >= size:
             return place
-    listed = " and ".join(f"{place.parent} {max(0, free) >> 20} MiB" for place, free in room.items())
-    raise Refused(f"the copy needs {size >> 20} MiB; to spare has {listed}", staging.FREE_SPACE)
+    listed = " and ".join(f"{max(0, free) >> 20} MiB in {place.parent}" for place, free in room.items())
+    raise Refused(f"the copy needs {size >> 20} MiB, and this node has {listed} to spare", staging.FREE_SPACE)
 
 
 def make(
