@@ -161,11 +161,14 @@ controls: setup ## break one setting after the other: does the suite go red for 
 reliability: venv ## put the figures of the last faults, controls and chaos into docs/reliability.md
 	PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.figures
 
-bench: setup $(NOVA)/.ready ## hadb beside Galera behind HAProxy, in a lab of its own; two hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m
-	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES))
+bench: setup $(NOVA)/.ready ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m RESUME=1
+	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
 
 pairs: venv ## what many pairs cost one master, into docs/performance.md; no lab. PAIRS=n
 	PYTHONPATH=_utils:test/lab:test $(PY) -m bench.pairs $(PAIRS)
+
+replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into docs/performance.md; no lab. COMMITS=n
+	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m bench.replay $(COMMITS)
 
 performance: venv ## put the figures and the plot of the last bench into docs/performance.md
 	PYTHONPATH=_utils:test/lab:test $(PY) -m bench --document

@@ -1,4 +1,4 @@
-"""``python -m bench [--rounds N] [--cases a,b] [--minutes M] [--dry-run] [--document]``: what ``make bench`` runs."""
+"""``python -m bench [--rounds N] [--cases a,b] [--minutes M] [--resume] [--dry-run] [--document]``: ``make bench``."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def main(words: list[str]) -> int:
         print(_shown(items))
         return 0
     long_run.prepare("bench")
-    return _measure(Bench(items, chosen.rounds, chosen.minutes, long_run.progress()))
+    return _measure(Bench(items, chosen.rounds, chosen.minutes, long_run.progress(), chosen.resume))
 
 
 def _measure(bench: Bench) -> int:
@@ -62,6 +62,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"of each case and configuration ({ROUNDS})")
     parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join([*cases.BY_ID, *cases.OTHERS])}, or all ({cases.PEER})")
     parser.add_argument("--minutes", type=float, default=MINUTES, metavar="M", help=f"of each part of the calm ({MINUTES})")
+    parser.add_argument("--resume", action="store_true", help="measure only what the last comparison with the peer lacks")
     parser.add_argument("--dry-run", action="store_true", help="only print what would be done, in order")
     parser.add_argument("--document", action="store_true", help="put the last figures into docs/performance.md")
     return parser

@@ -32,14 +32,17 @@ class Bench:
         How long each part of the calm lasts.
     tell
         Takes lines for whoever watches.
+    resume
+        Go on with the last comparison with the peer, instead of beginning another.
     """
 
-    def __init__(self, items: Sequence[Item], rounds: int, minutes: float, tell: Callable[[str], None]) -> None:
+    def __init__(self, items: Sequence[Item], rounds: int, minutes: float, tell: Callable[[str], None], resume: bool = False) -> None:
         self.items = items
         self._rounds = rounds
         self._minutes = minutes
         self.results = Results(rounds=rounds)
         self.results.keep(results.last(), {OUTAGES if item.case else item.kind for item in items})
+        self._earlier = results.last().peer if resume else {}
         self._tell = tell
         self._took: dict[tuple[str, str], list[float]] = {}
 
@@ -106,7 +109,7 @@ class Bench:
             elif item.kind == CALM:
                 calm.measure(stand.lab, self._minutes, BUILD / "runs" / CALM, self._kept(item.kind), self._tell)
             elif item.kind == PEER:
-                Comparison(stand, BUILD / "runs" / PEER, self._kept(item.kind), self._tell).measure(self._rounds)
+                Comparison(stand, BUILD / "runs" / PEER, self._kept(item.kind), self._tell).measure(self._rounds, self._earlier)
         except _FAULTS as error:
             self._failed(item, f"{type(error).__name__}: {error}")
             return False

@@ -10,7 +10,7 @@ from bench.cases import BACKUP, BASELINE, CALM, FORMULA, OURS, PEER, TOLD, Case
 
 FLOOR, RUN = "floor", "run"
 # Seconds before anything of the kind was measured.
-_TYPICAL = {FLOOR: 60.0, FORMULA: 600.0, TOLD: 300.0, BACKUP: 400.0, CALM: 3660.0, PEER: 7200.0}
+_TYPICAL = {FLOOR: 60.0, FORMULA: 600.0, TOLD: 300.0, BACKUP: 400.0, CALM: 3660.0, PEER: 9600.0}
 
 
 @dataclass(frozen=True)

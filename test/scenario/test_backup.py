@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import re
+import subprocess
 import time
+from pathlib import Path
 
 import pytest
+from plain_server import Replica, blocks
 
 from hadblab import ssh
 from scenario.at_once import of_each
+from scenario.client.api_users import Users
 from scenario.client.writer import Writer
 from scenario.faults.faults import PIDS
 from scenario.faults.faults_monitor import without_salt
@@ -22,6 +27,7 @@ from scenario.wait import until
 pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
 
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
+_NOVA = ("nova", "nova_api", "nova_cell0")
 _EXPORT = "/srv/backup"
 _SECONDS = 150
 _SERVER = "10.20.0.20"
@@ -127,6 +133,82 @@ def test_deleted_rows_come_back_from_a_backup_and_its_binlogs(site: Lab) -> None
     _wait_status(site, "OK: ")
 
 
+class _GlanceWriter(Writer):
+    def settings(self) -> dict:
+        password = self.lab.pillar["database"]["accounts"]["glance"]["password"]
+        return super().settings() | {"user": "glance", "password": password, "database": "glance"}
+
+
+def test_novas_databases_go_back_to_before_a_drop_while_glance_writes(site: Lab, tmp_path) -> None:
+    Users(site, tmp_path / "nova", site.vip["address"]).make_schema()
+    assert "verified" in site.runner("backup")["result"]
+    home, writer = _home(site), _GlanceWriter(site, "undo", tmp_path)
+    checksums = f"mariadb-dump --skip-dump-date --skip-ssl --databases {' '.join(_NOVA)} | sha256sum"
+    writer.start()
+    try:
+        _sql(
+            site,
+            "INSERT INTO nova.instances (uuid) VALUES ('u'); INSERT INTO nova.instance_faults (instance_uuid, code) VALUES ('u', 500)",
+        )
+        before = site.ask(home, checksums, timeout=_SECONDS).stdout
+        _sql(site, "DROP TABLE nova.instance_faults; DELETE FROM nova_api.cell_mappings")
+        found = site.ask(home, blocks("undo-a-mistake.md", "sh")[0], timeout=_SECONDS).stdout
+        last_good = re.findall(r"GTID (\S+)", found)[-2]
+        done = site.runner("restore", f"database={','.join(_NOVA)}", f"until={last_good}", "replace=True")
+        print(done)
+        assert f"through commit {last_good}" in done["result"] and "warnings" not in done
+        writer.wait_writing(time.monotonic(), _SECONDS)
+    finally:
+        end = writer.stop()
+    assert site.ask(home, checksums, timeout=_SECONDS).stdout == before
+    log = writer.read()
+    print(f"Glance: {len(log.acked)} rows, longest wait {log.longest_gap(end).seconds:.1f} s")
+    assert set(log.acked) <= set(writer.read_back()["ids"])
+    # The last one may have been under way when the writer was stopped.
+    assert set(log.sent) - set(log.acked) <= {max(log.sent)}
+
+    copy = site.runner("copy", f"until={last_good}")
+    print(copy)
+    assert "outage" in site.runner("switchover")
+    client = re.search("`(.*?)`", copy["use"])[1]
+    assert site.ask(home, f"{client} -Ne 'SELECT code FROM nova.instance_faults'").stdout.strip() == "500"
+    _wait_status(site, "OK: ")
+    assert site.runner("copy", "remove=True")["result"] == f"Removed the copy on {home}"
+    _sql(
+        site,
+        f"DROP TABLE {writer.table}; " + "".join(f"CREATE OR REPLACE DATABASE {name};" for name in _NOVA),
+    )
+    assert "verified" in site.runner("backup")["result"]
+
+
+def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path) -> None:
+    _sql(
+        site,
+        "CREATE OR REPLACE USER replica IDENTIFIED BY 'change-me-replica'; GRANT REPLICATION SLAVE ON *.* TO replica",
+    )
+    name = site.runner("backup")["result"].split()[1]
+    replica = Replica("trixie", tmp_path / "replica").prepare(Replica.PAGE, slave_net_timeout=10)
+    replica.inside = site.inside([])
+    replica.share.mkdir()
+    packed = ssh.fetch(site.run, site.array, "tar", "-C", _EXPORT, "--sparse", "-cz", name)
+    subprocess.run(["tar", "-C", replica.share, "-xz"], input=packed, check=True)
+    rows = "SELECT GROUP_CONCAT(id ORDER BY id) FROM glance.images"
+    try:
+        replica.seed(name, site.vip["address"], 3306)
+        fork = _sql(site, "INSERT INTO images VALUES (300); SELECT @@last_gtid")
+        site.verb("power", _home(site), "reset")
+        _sql(site, "INSERT INTO images VALUES (301)")
+        ahead = _rows(site)
+        replica.wait_answer(rows, ahead)
+        _restore(site, f"until={fork}")
+        _sql(site, "INSERT INTO images VALUES (302); INSERT INTO images VALUES (303)")
+        replica.wait_status("Got fatal error 1236")
+        assert replica.sql(rows) == ahead
+    finally:
+        replica.close()
+    _sql(site, "DROP USER replica")
+
+
 def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
     home = _home(site)
     with without_salt(site):
@@ -158,21 +240,52 @@ def test_a_lost_data_directory_comes_back(site: Lab) -> None:
     assert site.verified() == {"proven"}
 
 
-def test_a_cluster_that_is_rebuilt_from_nothing_gets_its_data_back(site: Lab, session: Session) -> None:
+def test_the_pillar_and_the_restic_repository_give_the_database_back(
+    site: Lab, session: Session, tmp_path
+) -> None:
+    key = tmp_path / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    _sql(site, "INSERT INTO images VALUES (8)")
     rows = _rows(site)
-    # A real share outlives both machines and the array.
+    pillars.send(site, _with_vault(site, key))
+    _apply(site)
+    assert "Saved snapshot" in site.runner("offsite")["result"]
+    site.ask(
+        _home(site),
+        "systemctl is-active hadb-offsite.timer && systemctl start hadb-offsite",
+        timeout=_SECONDS,
+    )
+    _wait_status(site, "OK: ")
+    assert site.runner("status")["offsite"].endswith("min old")
+    # Only the repository is at another site.
     for node in site.nodes:
         site.verb("power", node, "off")
-    site.ask(site.array, "systemctl stop nfs-server", timeout=_SECONDS)
-    share = ssh.fetch(site.run, site.array, "tar", "-C", _EXPORT, "--sparse", "-cz", ".")
+    repository = ssh.fetch(site.run, site.array, "tar", "-C", "/home/vault", "-c", "restic")
     blank = session.blank()
     session.touched()
     _mount(blank)
-    ssh.send(blank.run, blank.array, share, "tar", "-C", _EXPORT, "-xz")
-    with saying(blank, _PILLAR):
+    pillar = _with_vault(blank, key)
+    ssh.send(blank.run, blank.array, repository, "tar", "-C", "/home/vault", "-x")
+    with saying(blank, pillar):
         build(blank)
+        assert "Fetched snapshot" in blank.runner("offsite", "fetch=True")["result"]
         assert _restore(blank, "until=now").endswith("where the archive ends")
         assert _rows(blank) == rows
+
+
+def _with_vault(lab: Lab, key: Path) -> dict:
+    """Give the array an SFTP account, and return a pillar that has its repository."""
+    public = key.with_suffix(".pub").read_text().strip()
+    account = f"useradd -m -p '*' vault; mkdir -p ~vault/.ssh; echo '{public}' >~vault/.ssh/authorized_keys"
+    offsite = {
+        "repository": f"sftp:vault@{_SERVER}:/home/vault/restic",
+        "password": "what-encrypts-it",
+        "ssh_key": key.read_text(),
+        "ssh_host_key": lab.ask(
+            lab.array, f"{account}; cat /etc/ssh/ssh_host_ed25519_key.pub"
+        ).stdout.strip(),
+    }
+    return {"hadb:backup": {**_PILLAR["hadb:backup"], "offsite": offsite}}
 
 
 def _mount(lab: Lab) -> None:

@@ -52,12 +52,18 @@ class Comparison:
         self._our_users = Users(stand.lab, directory / "nova-ours", self._ours.login.host)
         self._galeras_users = Users(stand.lab, directory / "nova-galera", self._galera.login.host)
         self._found: dict[str, list[Any]] = {}
+        self._warmed: list[Ours | Galera] = []
 
-    def measure(self, rounds: int) -> None:
-        """Measure everything, and leave the cluster as it was built. Raises LabError or AssertionError."""
-        for name, seconds in rest.orchestrations(self._lab, rounds):
-            self._note(name, seconds)
-        self._stand.back()
+    def measure(self, rounds: int, found: dict[str, list[Any]]) -> None:
+        """Measure what earlier figures lack, and leave the cluster as it was built.
+
+        Raises LabError or AssertionError.
+        """
+        self._found = found
+        if self._is_due("hadb.orch", rounds):
+            for name, seconds in rest.orchestrations(self._lab, rounds):
+                self._note(name, seconds)
+            self._stand.back()
         self._tell(f"peer: Nova's schema, {sysbench.ROWS} rows, and Galera's copy of them")
         self._our_users.make_schema()
         self._ours.sql(_ANY_HOST.format(self._ours.login.host))
@@ -65,8 +71,10 @@ class Comparison:
         sysbench.prepare(self._programs, self._ours.login)
         self._galera.install(self._ours.whole())
         for number in range(1, rounds + 1):
-            for turn in (self._turn_of_ours, self._turn_of_galera)[:: 1 if number % 2 else -1]:
-                turn(number)
+            turns = {OURS: self._turn_of_ours, FAST: self._turn_of_galera}
+            for name, turn in list(turns.items())[:: 1 if number % 2 else -1]:
+                if self._is_due(f"api/{OF_ALL[-1].id}/{name}", number):
+                    turn(number)
         self._tell(f"peer: {_TENFOLD.rows} rows")
         self._ours.sql(_GROW, _GROW_SECONDS)
         self._play(self._ours, OURS, TENFOLD, 1, _TENFOLD)
@@ -74,29 +82,35 @@ class Comparison:
 
     def _turn_of_ours(self, number: int) -> None:
         active = self._ours.whole()
-        self._warm_up(self._ours, number)
-        self._throughput(self._ours, OURS)
-        with self._ours.unwatched():
-            self._throughput(self._ours, UNWATCHED)
-            self._throughput(self._ours, UNWATCHED)
-        self._throughput(self._ours, OURS)
-        self._note(f"busy/{OURS}", rest.busy(self._lab, active))
-        with self._ours.unwatched():
-            self._note(f"busy/{UNWATCHED}", rest.busy(self._lab, active))
+        if self._is_due(f"busy/{UNWATCHED}", number):
+            self._forget(f"busy/{OURS}", number - 1)
+            for name in (OURS, UNWATCHED):
+                self._forget(f"sysbench/{name}", 2 * (number - 1))
+            self._warm_up(self._ours)
+            self._throughput(self._ours, OURS)
+            with self._ours.unwatched():
+                self._throughput(self._ours, UNWATCHED)
+                self._throughput(self._ours, UNWATCHED)
+            self._throughput(self._ours, OURS)
+            self._note(f"busy/{OURS}", rest.busy(self._lab, active))
+            with self._ours.unwatched():
+                self._note(f"busy/{UNWATCHED}", rest.busy(self._lab, active))
         for fault in (*OF_ALL, COLD):
             self._play(self._ours, OURS, fault, number, Size())
         with self._our_users.working():
             for fault in OF_ALL:
-                self._ask_nova(self._ours, OURS, fault, self._our_users)
+                self._ask_nova(self._ours, OURS, fault, number, self._our_users)
 
     def _turn_of_galera(self, number: int) -> None:
         galera = self._galera
         with self._ours.down(), galera.up():
             galera.whole()
-            with galera.serving(KOLLA):
-                self._warm_up(galera, number)
-                self._throughput(galera, KOLLA)
-                self._throughput(galera, KOLLA)
+            if self._is_due(f"sysbench/{KOLLA}", 2 * number):
+                self._forget(f"sysbench/{KOLLA}", 2 * (number - 1))
+                with galera.serving(KOLLA):
+                    self._warm_up(galera)
+                    self._throughput(galera, KOLLA)
+                    self._throughput(galera, KOLLA)
             for fault, checks in product(OF_ALL, (KOLLA, FAST)):
                 with galera.serving(checks):
                     self._play(galera, checks, fault, number, Size())
@@ -106,22 +120,33 @@ class Comparison:
                 # A new HAProxy each time, or the pools would stay with the server that the last fault left them.
                 for fault, checks in product(OF_ALL, (KOLLA, FAST)):
                     with galera.serving(checks):
-                        self._ask_nova(galera, checks, fault, self._galeras_users)
+                        self._ask_nova(galera, checks, fault, number, self._galeras_users)
 
-    def _warm_up(self, side: Ours | Galera, number: int) -> None:
-        seconds = sysbench.AFTER_LOADING if number == 1 else sysbench.AFTER_A_START
+    def _is_due(self, key: str, count: int) -> bool:
+        return len(self._found.get(key, ())) < count
+
+    def _forget(self, key: str, kept: int) -> None:
+        """Drop the figures of a step that was interrupted: they count only together."""
+        del self._found.get(key, [])[kept:]
+
+    def _warm_up(self, side: Ours | Galera) -> None:
+        seconds = sysbench.AFTER_A_START if side in self._warmed else sysbench.AFTER_LOADING
         sysbench.warm_up(self._programs, side.login, Size().clients, seconds)
+        self._warmed.append(side)
 
     def _throughput(self, side: Ours | Galera, name: str) -> None:
         self._note(f"sysbench/{name}", sysbench.throughput(self._programs, side.login, Size().clients))
 
     def _play(self, side: Ours | Galera, name: str, fault: Fault, number: int, size: Size) -> None:
+        if not self._is_due(f"{fault.id}/{name}", number):
+            return
         self._tell(f"peer: round {number}, {SIDES[name]}: {fault.title}")
         log = self._directory / f"{number:02}-{fault.id}-{name}.jsonl"
         self._note(f"{fault.id}/{name}", strike.play(self._lab, side, fault, size, log))
 
-    def _ask_nova(self, side: Ours | Galera, name: str, fault: Fault, users: Users) -> None:
-        self._note(f"api/{fault.id}/{name}", strike.failed_requests(self._lab, side, fault, users))
+    def _ask_nova(self, side: Ours | Galera, name: str, fault: Fault, number: int, users: Users) -> None:
+        if self._is_due(key := f"api/{fault.id}/{name}", number):
+            self._note(key, strike.failed_requests(self._lab, side, fault, users))
 
     def _note(self, key: str, figure: Any) -> None:
         self._found.setdefault(key, []).append(figure)

@@ -25,6 +25,8 @@ _FIRST_SECONDS = 120.0
 _WARM = 10
 # Seconds after a power cut that the plot shows at least.
 _SHOWN = 30
+# Seconds after which a request counts as one without an answer.
+_GIVEN_UP = 60.0
 
 
 def play(lab: Lab, side: Ours | Galera, fault: Fault, size: Size, log: Path) -> dict[str, Any]:
@@ -63,9 +65,17 @@ def failed_requests(lab: Lab, side: Ours | Galera, fault: Fault, users: Users) -
     time.sleep(_WARM)
     began = time.monotonic()
     _act(lab, side, fault, active)
-    failed = users.failed(began)
+    hanging = 0
+    try:
+        users.wait_served(_GIVEN_UP)
+    except TooLateError:
+        # Such a user waits for good, so it has one failed request, and the next fault needs a new API.
+        hanging = users.unanswered(_WARM)
+    failed = hanging + sum(bool(one["error"]) for one in users.requests(began))
     _mend(lab, side)
-    return len(failed)
+    if hanging:
+        users.restart()
+    return failed
 
 
 def _mend(lab: Lab, side: Ours | Galera) -> None:

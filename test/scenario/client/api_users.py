@@ -48,18 +48,27 @@ class Users:
     @contextmanager
     def working(self) -> Iterator[None]:
         """Let them work; this begins when each has been served."""
+        try:
+            self.restart()
+            yield
+        finally:
+            self._end()
+
+    def restart(self) -> None:
+        """Start the API anew, and wait until each user has been served."""
+        self._end()
         (self._folder / api_user.LOG).unlink(missing_ok=True)
         self._process = subprocess.Popen(
             self._lab.inside([f"{NOVA}/python", "-P", api_user.__file__, str(self._folder)])
         )
-        try:
-            self.wait_served()
-            yield
-        finally:
+        self.wait_served()
+
+    def _end(self) -> None:
+        if self._process:
             self._process.kill()
             self._process.wait()
 
-    def wait_served(self) -> None:
+    def wait_served(self, seconds: float = _BACK_SECONDS) -> None:
         """Wait until each user has had a good answer to a request that begins from now on."""
         since = time.monotonic()
 
@@ -69,7 +78,11 @@ class Users:
                 [one for one in self.requests(since) if one["began"] > since], api_user.USERS, since
             )
 
-        until(lambda: not hanging(), _BACK_SECONDS, lambda: str(hanging()), 0.5)
+        until(lambda: not hanging(), seconds, lambda: str(hanging()), 0.5)
+
+    def unanswered(self, seconds: float) -> int:
+        """Return how many users have had no answer at all for so long."""
+        return api_user.USERS - len({one["worker"] for one in self.requests(time.monotonic() - seconds)})
 
     def requests(self, since: float) -> list[dict[str, Any]]:
         """Return the requests that have ended after a moment of the host's monotonic clock."""
