@@ -29,14 +29,11 @@ from hadb_core.backup import (
     trial,
 )
 from hadb_core.backup.progress import teller
+from hadb_core.backup.settings import CONFIG, DATADIR, SOCKET
 from hadb_core.effects import attributes, turn
 from hadb_core.errors import NotReady
 
 __virtualname__ = "dbbackup"
-
-CONFIG = "/etc/hadb/my.cnf"
-SOCKET = "/run/mysqld/mysqld.sock"
-DATADIR = "/dbmnt/mysql"
 
 
 def __virtual__() -> str:

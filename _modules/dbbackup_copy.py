@@ -9,12 +9,10 @@ from hadb_core import arguments
 from hadb_core.backup import manifest, recovery, restic, settings, share, side, staging, timelines, trial
 from hadb_core.backup import offsite as remote
 from hadb_core.backup.progress import teller
+from hadb_core.backup.settings import CONFIG, DATADIR
 from hadb_core.effects import db_client, turn
 
 __virtualname__ = "dbbackup"
-
-CONFIG = "/etc/hadb/my.cnf"
-DATADIR = "/dbmnt/mysql"
 
 
 def __virtual__() -> str:

@@ -9,6 +9,7 @@ from typing import Any
 
 from hadb_core import arguments, files
 from hadb_core.backup import (
+    dumps,
     exchange,
     instance,
     making,
@@ -23,16 +24,12 @@ from hadb_core.backup import (
     whole,
 )
 from hadb_core.backup.progress import teller
-from hadb_core.backup.replay import Replay
-from hadb_core.database import db_content, db_datadir, db_password
+from hadb_core.backup.settings import CONFIG, DATADIR, SOCKET
+from hadb_core.database import db_content, db_datadir
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError, Refused
 
 __virtualname__ = "dbbackup"
-
-CONFIG = "/etc/hadb/my.cnf"
-SOCKET = "/run/mysqld/mysqld.sock"
-DATADIR = "/dbmnt/mysql"
 
 
 def __virtual__() -> str:
@@ -89,7 +86,6 @@ def restore(
     warnings: list[str] = []
     able = _recovery(directory, datadir, test)
     job = whole.Restore(run_all, able, server, config, tell)
-    replays: list[Replay] = []
     with contextlib.ExitStack() as staged:
 
         def accept(route: recovery.Route) -> None:
@@ -99,13 +95,11 @@ def restore(
             if test:
                 manifest.verify(able.catalog.directory / route.backup.name)
             else:
-                replays.append(staged.enter_context(job.staged(route)))
+                staged.enter_context(job.staged(route))
 
         route = able.choose(str(name), moment, accept)
         warnings += [] if test else _set_passwords(accounts)
-        done = (
-            {} if test else job.finish(route, replays[-1], None if isinstance(moment, str) else moment, user)
-        )
+        done = {} if test else job.finish(route, None if isinstance(moment, str) else moment, user)
     return {**able.report(route, moment, [*warnings, *job.warnings]), **done}
 
 
@@ -139,7 +133,7 @@ def undo(
         _refuse_stopped(socket)
         place = share.catalog(directory).directory
         saved = single.saved_dump(place, str(dump))
-        back = single.Replacement(run_all, socket, place, saved)
+        back = single.Replacement(run_all, socket, place, dumps.read(saved))
         old = {} if test else {"old": back.carry_out(teller(__salt__, False))}
         return {"name": str(saved), **old, "warnings": back.warnings}
     server = _server(datadir, mount_point, socket)
@@ -187,7 +181,8 @@ def restore_database(
     """
     run_all, tell, goal = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
     _refuse_stopped(socket)
-    here, size = trial.tables(run_all, socket), 0
+    here = trial.tables(run_all, socket)
+    extracted: single.Extract
     warnings: list[str] = []
     server = __salt__["dbinstance.health"](socket)
     able = _recovery(directory, server["datadir"], test)
@@ -196,7 +191,7 @@ def restore_database(
     draft = making.draft_in(place, able.volume.filesystem)
 
     def accept(route: recovery.Route) -> None:
-        nonlocal size
+        nonlocal extracted
         backup = route.backup
         staging.refuse_unfit(backup, server["version"])
         # Binlogs may make a database that the backup lacks.
@@ -215,26 +210,25 @@ def restore_database(
             return
         with (
             files.scratch(copy),
-            staging.opened(run_all, place / backup.name, copy, config, tell, to_replay=True),
+            staging.replayed(
+                run_all, place / backup.name, route, copy, config, staging.FREE_SPACE, tell
+            ) as replay,
         ):
-            replay = Replay(run_all, copy, staging.FREE_SPACE, tell)
-            replay.apply(route.segments)
             warnings.extend(replay.finish())
             tell(
                 f"Dumping {', '.join(databases)} from backup {backup.name} ({backup.origin}) and trying the dump"
             )
             source = f"{backup.name} with its binlogs" if goal else backup.name
-            size, inexact = single.extract(run_all, source, databases, draft / "database.sql")
-            warnings.extend(inexact)
+            extracted = single.extract(run_all, source, databases, draft / "database.sql")
 
     if test:
         return able.report(able.choose(str(name), goal, accept), goal, warnings)
     with files.scratch(draft):
         route = able.choose(str(name), goal, accept)
-        job = single.Replacement(run_all, socket, place, draft / "database.sql")
-        job.refuse_full(size)
+        job = single.Replacement(run_all, socket, place, extracted.dump)
+        job.refuse_full(extracted.size)
         old = job.carry_out(tell)
-    return {**able.report(route, goal, warnings + job.warnings), "old": old}
+    return {**able.report(route, goal, warnings + extracted.warnings + job.warnings), "old": old}
 
 
 def _set_passwords(accounts: Sequence[str]) -> list[str]:
@@ -243,15 +237,11 @@ def _set_passwords(accounts: Sequence[str]) -> list[str]:
     None is created: no binlog would show that, and a later replay would miss the account.
     """
     keys = {who: f"{db_content.ACCOUNTS}:{who.rpartition('@')[0]}:password" for who in accounts}
+    flavour = trial.flavour()
     try:
-        found = __salt__["dbcontent.content"](trial.flavour(), trial.SOCKET, keys)["accounts"] if keys else {}
-        for who in (who for who in keys if who in found and not found[who]["password"]):
-            name, _, host = who.rpartition("@")
-            plugin = found[who]["plugin"] if found[who]["plugin"] == db_password.ED25519 else ""
-            account = {"name": name, "host": host, "password_key": keys[who], "plugin": plugin}
-            __salt__["dbcontent.complete"](
-                [["account_password", {**account, "flavour": trial.flavour()}]], trial.SOCKET
-            )
+        found = __salt__["dbcontent.content"](flavour, trial.SOCKET, keys)["accounts"] if keys else {}
+        if steps := db_content.password_steps(keys, found, {"flavour": flavour}):
+            __salt__["dbcontent.complete"]([[step.do, dict(step.args)] for step in steps], trial.SOCKET)
     except HadbError as error:
         return [f"the accounts may have the backup's passwords until `salt-run hadb.deploy`: {error}"]
     return []

@@ -229,12 +229,17 @@ def _statement(event: _Event) -> bytes:
         return event.body[event.kind == _MYSQL_ANNOTATION :]
     if event.kind not in (_QUERY, _COMPRESSED_QUERY):
         return b""
-    _, _, database, _, variables = struct.unpack_from("<IiBHH", event.body)
-    text = event.body[14 + variables + database :]
+    _, text = _query(event)
     # A compressed one begins with how many bytes its length has, and that length.
     return (
         text if event.kind == _QUERY else zlib.decompressobj().decompress(text[1 + (text[0] & 7) :], _CHUNK)
     )
+
+
+def _query(event: _Event) -> tuple[int, bytes]:
+    """Return the seconds that the statement of a query event took, and the statement as it is stored."""
+    _, took, database, _, variables = struct.unpack_from("<IiBHH", event.body)
+    return took, event.body[14 + variables + database :]
 
 
 def _take(found: Scan, event: _Event) -> None:
@@ -266,8 +271,7 @@ def _units(events: Iterator[_Event]) -> Iterator[tuple[_Event, _Event, int]]:
             continue
         ends, took = event.kind in _COMMITS, 0
         if event.kind in (_QUERY, _COMPRESSED_QUERY):
-            _, took, database, _, variables = struct.unpack_from("<IiBHH", event.body)
-            text = event.body[14 + variables + database :]
+            took, text = _query(event)
             several |= text == b"BEGIN" or text.startswith(b"XA START")
             ends = not several or text in (b"COMMIT", b"ROLLBACK")
         time = max(time, event.time + max(0, took))

@@ -45,9 +45,10 @@ _GLOBALS = {"max_allowed_packet": 1 << 30, "log_bin_trust_function_creators": 1}
 
 
 @dataclass
-class Contents:
-    """What is in a dump, named as in SQL. Its views come last, from offset ``views_at`` on."""
+class Dump:
+    """A file and what is in it, named as in SQL. Its views come last, from offset ``views_at`` on."""
 
+    path: Path
     databases: list[str] = field(default_factory=list)
     views: list[str] = field(default_factory=list)
     header_size: int = 0
@@ -73,10 +74,10 @@ def write(run_all: RunAll, socket: str, databases: Sequence[str], file: Path) ->
     return [line for line in complaints if not line.endswith(_STALE_VIEW)]
 
 
-def contents(dump: Path) -> Contents:
+def read(file: Path) -> Dump:
     """Read the comments by which the tool divides a dump."""
-    found, database, section = Contents(views_at=dump.stat().st_size), "", 0
-    for offset, line in _line_starts(dump):
+    found, database, section = Dump(file, views_at=file.stat().st_size), "", 0
+    for offset, line in _line_starts(file):
         if line.startswith(_DATABASE):
             database, section = line.removeprefix(_DATABASE).decode().strip(), offset
             found.header_size = found.header_size or offset
@@ -87,27 +88,26 @@ def contents(dump: Path) -> Contents:
     return found
 
 
-def load(run_all: RunAll, dump: Path, socket: str) -> list[str]:
+def load(run_all: RunAll, dump: Dump, socket: str) -> list[str]:
     """Replace the databases of a dump, and return the views that the server cannot create.
 
     Raises HadbError with the server's words at any other error.
     """
-    inside = contents(dump)
     client = [*db_server.local_client(db_client.program(), socket), "--max-allowed-packet=1G", "--comments"]
     with _permissive(run_all, socket):
-        _feed(client, dump, range(inside.views_at))
-        if not inside.views:
+        _feed(client, dump.path, range(dump.views_at))
+        if not dump.views:
             return []
         # A view may need a table of another database, which must not cost the rows of this one.
         with contextlib.suppress(HadbError):
             _feed(
                 [*client, "--force"],
-                dump,
-                range(inside.header_size),
-                range(inside.views_at, dump.stat().st_size),
+                dump.path,
+                range(dump.header_size),
+                range(dump.views_at, dump.path.stat().st_size),
             )
     there = {name for names in trial.tables(run_all, socket).values() for name in names}
-    return [name for name in inside.views if name not in there]
+    return [name for name in dump.views if name not in there]
 
 
 def _feed(client: list[str], dump: Path, *parts: range) -> None:

@@ -54,7 +54,9 @@ def enable_again(run_all: RunAll, before: Mapping[Event, str], replayed: Sequenc
         user, _, host = one.definer.rpartition("@")
         definer = db_sql.text(user) + (f"@{db_sql.text(host)}" if host else "")
         db_client.execute(run_all, f"ALTER DEFINER = {definer} EVENT {one} ENABLE;\n", trial.SOCKET)
+    if not left:
+        return []
     listed = ", ".join(map(str, left))
     return [
         f"events that were changed since the backup are disabled: {listed}; ALTER EVENT ... ENABLE starts one"
-    ] * bool(left)
+    ]

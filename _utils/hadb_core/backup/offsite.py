@@ -109,9 +109,8 @@ def line(snapshot: Snapshot) -> str:
 
 def _snapshot(repository: Repository, able: recovery.Recovery) -> str:
     directory, filesystem = able.catalog.directory, able.volume.filesystem
-    seen = timelines.seen(able.history, filesystem, recovery.LATEST)
     # Other clusters may share the directory.
-    ours = {one.name for timeline in seen for one in timelines.ancestry(able.history, timeline)}
+    ours = able.timelines_of(filesystem)
     backups = [name for name, one in able.catalog.backups.items() if one.timeline in ours]
     with files.scratch(directory / f"{_RECORDS}{filesystem[:8]}-{network.gethostname()}") as copies:
         for name in ours & able.catalog.archived.keys():

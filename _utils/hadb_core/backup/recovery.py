@@ -121,6 +121,11 @@ class Recovery:
                 return sorted(found, key=lambda one: one.copied, reverse=True)
         return []
 
+    def timelines_of(self, filesystem: str) -> set[str]:
+        """Return the names of the timelines that a volume has been on, and of those that they descend from."""
+        seen = timelines.seen(self.history, filesystem, LATEST)
+        return {one.name for timeline in seen for one in timelines.ancestry(self.history, timeline)}
+
     def windows(self, filesystem: str) -> list[Window]:
         """Return the times that a volume's database can be restored to, the earliest first."""
         logs, found, ended = continuity.Logs(self.catalog, self.instance, quick=True), [], LATEST
@@ -215,11 +220,7 @@ class Recovery:
     def _through(self, commit: str, name: str) -> Iterator[Route]:
         backups = [self.catalog.backups[name]] if name else list(self.catalog.backups.values())
         filesystem = self._origin_of(backups[0], LATEST) if name else self.origin()
-        logs, seen = (
-            continuity.Logs(self.catalog, self.instance),
-            timelines.seen(self.history, filesystem, LATEST),
-        )
-        every = {one.name for timeline in seen for one in timelines.ancestry(self.history, timeline)}
+        logs, every = continuity.Logs(self.catalog, self.instance), self.timelines_of(filesystem)
         hits = {one: hit for one in sorted(every) if (hit := commits.find(logs.paths(one), commit))}
         if not hits:
             raise Refused(f"no binlog has a commit {commit}{self._skipped()}", _LIST)

@@ -159,9 +159,7 @@ class Replay:
 
     def _status(self) -> dict[str, str]:
         # Not raw: the error may have tabs and line breaks.
-        client = [
-            word for word in db_server.local_client(db_client.program(), trial.SOCKET) if word != "--raw"
-        ]
+        client = db_server.local_client(db_client.program(), trial.SOCKET, raw=False)
         asked = f"SHOW {self._sql.replica} STATUS {self._sql.channel};\n"
         names, values = run(self._run_all, [*client, "--column-names"], stdin=asked).out.split("\n")[:2]
         # Salt strips the tabs of empty columns at the end.

@@ -12,12 +12,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from hadb_core import files
-from hadb_core.errors import CommandFailed, HadbError, NotReady, NotStarted
+from hadb_core.errors import CommandFailed, HadbError, NotReady
 from hadb_core.process import Result, directly, run
 
 PATH = "/etc/hadb/offsite.json"
 TAG, VOLUME = "hadb", "volume="
 _SHORTEST_SECRET = 8  # characters; to hide a value such as `3` would garble a message
+_NOT_FOUND = 127  # the exit code of `env` for a program that is not there
 _CACHE = "/var/lib/hadb/restic"
 _SECRETS = "/run/hadb"
 _SFTP = re.compile(r"sftp:(?://(?P<at>[^/]+?)(?::(?P<port>\d+))?/|(?P<short>[^:]+):).*")
@@ -70,7 +71,7 @@ class Repository:
                 directly, argv, answers=answers, env=self.remote.environment, timeout=None, hide=secrets
             )
         except CommandFailed as error:
-            if isinstance(error, NotStarted) or error.code == 127:
+            if error.code == _NOT_FOUND:
                 raise NotReady("restic is not installed on this node", "`salt-run hadb.deploy`") from None
             raise HadbError(
                 f"restic {words[0]} fails at {self.remote.repository}: {said(error.err)}"

@@ -11,6 +11,7 @@ from hadb_core.effects import places
 PATH = notices.OF_BACKUP
 SOCKET = "/run/mysqld/mysqld.sock"
 CONFIG = "/etc/hadb/my.cnf"
+DATADIR = "/dbmnt/mysql"
 LOCK = "/run/hadb-backup.lock"  # one backup or restore at a time
 
 

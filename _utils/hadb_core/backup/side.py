@@ -13,7 +13,6 @@ from pathlib import Path
 from hadb_core import files
 from hadb_core.backup import memory, progress, share, staging, trial
 from hadb_core.backup.recovery import Recovery, Route
-from hadb_core.backup.replay import Replay
 from hadb_core.database import db_server
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
@@ -62,9 +61,7 @@ def make(
         ON_NODE.symlink_to(place)
     try:
         place.mkdir(mode=0o700)
-        with staging.opened(run_all, backup, place, config, tell, to_replay=True):
-            replay = Replay(run_all, place, staging.FREE_SPACE, tell)
-            replay.apply(route.segments)
+        with staging.replayed(run_all, backup, route, place, config, staging.FREE_SPACE, tell) as replay:
             warnings = replay.finish()
         trial.start(run_all, DIRECTORY, place, config, _READ_ONLY)
     except BaseException:

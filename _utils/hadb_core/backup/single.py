@@ -9,6 +9,7 @@ import time
 import urllib.parse
 from collections.abc import Collection, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from hadb_core import files, untrusted
 from hadb_core.backup import dumps, manifest, progress, share, timelines, trial
@@ -27,6 +28,14 @@ _OPEN_TRANSACTIONS = (
     "SELECT JSON_OBJECT('id', ID, 'user', USER, 'host', HOST) FROM information_schema.PROCESSLIST"
     " JOIN information_schema.INNODB_TRX ON trx_mysql_thread_id = ID ORDER BY trx_started LIMIT 5;\n"
 )
+
+
+class Extract(NamedTuple):
+    """A dump that is known to load, and the bytes of its tables."""
+
+    dump: dumps.Dump
+    size: int
+    warnings: list[str]
 
 
 def names(written: object, known: Collection[str]) -> list[str]:
@@ -53,14 +62,15 @@ def refuse_absent(source: str, databases: Sequence[str], there: Collection[str])
         )
 
 
-def extract(run_all: RunAll, source: str, databases: Sequence[str], dump: Path) -> tuple[int, list[str]]:
-    """Dump databases from the trial server and prove there that the dump loads; return their size, and warnings."""
+def extract(run_all: RunAll, source: str, databases: Sequence[str], file: Path) -> Extract:
+    """Dump databases from the trial server, and prove there that the dump loads."""
     refuse_absent(source, databases, trial.tables(run_all, trial.SOCKET))
     tables = trial.tables(run_all, trial.SOCKET, views=False)
     checksums = "".join(f"CHECKSUM TABLE {name};\n" for one in databases for name in tables.get(one, ()))
     before = trial.answers(run_all, checksums)
-    if faults := dumps.write(run_all, trial.SOCKET, databases, dump):
+    if faults := dumps.write(run_all, trial.SOCKET, databases, file):
         raise manifest.Damaged(manifest.some(faults))
+    dump = dumps.read(file)
     try:
         dumps.load(run_all, dump, trial.SOCKET)
     except HadbError as error:
@@ -71,7 +81,9 @@ def extract(run_all: RunAll, source: str, databases: Sequence[str], dump: Path) 
     size = sum(sum(files.sizes(folders[name])) for name in databases)
     other = [row[0] for row in trial.answers(run_all, checksums) if row not in before]
     why = "a dump keeps six digits of a FLOAT; a whole restore is exact"
-    return size, [f"not bit for bit as in the backup: {manifest.some(other)} ({why})"] if other else []
+    return Extract(
+        dump, size, [f"not bit for bit as in the backup: {manifest.some(other)} ({why})"] if other else []
+    )
 
 
 def saved_dump(directory: Path, name: str) -> Path:
@@ -98,9 +110,9 @@ class Replacement:
         Where the old ones are saved.
     """
 
-    def __init__(self, run_all: RunAll, socket: str, directory: Path, dump: Path) -> None:
+    def __init__(self, run_all: RunAll, socket: str, directory: Path, dump: dumps.Dump) -> None:
         self._run_all, self._socket, self._directory, self._dump = run_all, socket, directory, dump
-        self.databases = [name[1:-1].replace("``", "`") for name in dumps.contents(dump).databases]
+        self.databases = [name[1:-1].replace("``", "`") for name in dump.databases]
         self._live = {
             name: folder for name, folder in _folders(run_all, socket).items() if name in self.databases
         }
@@ -110,7 +122,7 @@ class Replacement:
     def refuse_full(self, size: int) -> None:
         """Raise Refused where tables of so many bytes, and the binlog of their load, do not fit on the volume."""
         freed = sum(sum(files.sizes(folder)) for folder in self._live.values())
-        needed = max(0, size - freed) + self._dump.stat().st_size
+        needed = max(0, size - freed) + self._dump.path.stat().st_size
         share.refuse_full(self._datadir, needed, "`salt-run state.orchestrate hadb.orch.grow`")
 
     def carry_out(self, tell: progress.Tell) -> str:
@@ -122,7 +134,7 @@ class Replacement:
         others = {name: path for name, path in unfinished.items() if name not in self.databases}
         first = next(filter(None, map(unfinished.get, self.databases)), "")
         saved = self._put_aside()
-        old = first if first not in ("", str(self._dump)) else saved
+        old = first if first not in ("", str(self._dump.path)) else saved
         if saved not in ("", old):
             self.warnings.append(f"an earlier restore was cut off; what it had left is in {saved}")
         self._note(others | dict.fromkeys(self.databases, old))
@@ -147,7 +159,7 @@ class Replacement:
 
     def _is_put_back(self, saved: Path) -> bool:
         with contextlib.suppress(HadbError, OSError):
-            dumps.load(self._run_all, saved, self._socket)
+            dumps.load(self._run_all, dumps.read(saved), self._socket)
             return True
         return False
 

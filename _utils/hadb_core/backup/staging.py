@@ -10,6 +10,7 @@ from pathlib import Path
 from hadb_core import files
 from hadb_core.backup import manifest, memory, progress, trial
 from hadb_core.backup.recovery import Route
+from hadb_core.backup.replay import Replay
 from hadb_core.backup.timelines import Backup
 from hadb_core.database import db_config, db_facts, db_pending
 from hadb_core.errors import Refused
@@ -84,6 +85,17 @@ def opened(
         if not has_checksums:
             trial.check(run_all)
         yield
+
+
+@contextlib.contextmanager
+def replayed(
+    run_all: RunAll, backup: Path, route: Route, copy: Path, config: str, remedy: str, tell: progress.Tell
+) -> Iterator[Replay]:
+    """Do what :func:`opened` does, and bring the copy to the end of a route; ``remedy`` is for a full disk."""
+    with opened(run_all, backup, copy, config, tell, to_replay=True):
+        replay = Replay(run_all, copy, remedy, tell)
+        replay.apply(route.segments)
+        yield replay
 
 
 def _copy(source: Path, target: Path, meter: progress.Meter) -> None:

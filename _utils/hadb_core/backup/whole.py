@@ -35,6 +35,8 @@ UNDO = "`salt-run hadb.restore undo=True`"
 class Restore:
     """One restore on the node that has the volume; ``warnings`` says what failed without failing it."""
 
+    _replay: Replay
+
     def __init__(
         self, run_all: RunAll, able: Recovery, server: exchange.Server, config: str, tell: progress.Tell
     ) -> None:
@@ -53,28 +55,28 @@ class Restore:
         share.refuse_full(self._draft.parent, needed - sum(files.sizes(self._draft)), staging.GROW)
 
     @contextlib.contextmanager
-    def staged(self, route: Route) -> Iterator[Replay]:
+    def staged(self, route: Route) -> Iterator[None]:
         """Have the trial server run from a copy that has come to the end of a route."""
         backup = self._directory / route.backup.name
         self._tell(f"Restoring backup {backup.name} ({route.backup.origin}) beside the live data")
         with (
             files.scratch(self._draft),
-            staging.opened(self._run_all, backup, self._draft, self._config, self._tell, to_replay=True),
+            staging.replayed(
+                self._run_all, backup, route, self._draft, self._config, staging.GROW, self._tell
+            ) as self._replay,
         ):
-            replay = Replay(self._run_all, self._draft, staging.GROW, self._tell)
-            replay.apply(route.segments)
-            yield replay
+            yield
 
-    def finish(self, route: Route, replay: Replay, until: float | None, user: str) -> dict[str, Any]:
+    def finish(self, route: Route, until: float | None, user: str) -> dict[str, Any]:
         """Put the staged copy in the place of the live data; return ``old``, ``downtime`` and ``through``."""
         follows = until is not None and until > route.through and self._able.is_live(route)
         about = route.backup.about
 
         def complete() -> Timeline:
             nonlocal route
-            route = self._caught_up(route, replay, until or LATEST) if follows else route
+            route = self._caught_up(route, until or LATEST) if follows else route
             self._domains = gtids.domains(self._run_all, self._draft)
-            self.warnings += replay.finish()
+            self.warnings += self._replay.finish()
             if db_facts.flavour(about["server"]) == "mysql":
                 gtids.renew_mysql(self._run_all, self._draft)
             trial.end(self._run_all)
@@ -86,7 +88,7 @@ class Restore:
             return Timeline("", parent=route.timeline, fork=route.end, backup=route.backup.name)
 
         # Only what clients commit in the last moment is left for the downtime.
-        route = self._caught_up(route, replay, until or LATEST) if follows else route
+        route = self._caught_up(route, until or LATEST) if follows else route
         run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
         early = None if follows else complete()
         try:
@@ -143,7 +145,7 @@ class Restore:
         self._archive(self._look())
         return {"old": str(old), "downtime": self._server.downtime}
 
-    def _caught_up(self, route: Route, replay: Replay, until: float) -> Route:
+    def _caught_up(self, route: Route, until: float) -> Route:
         """Replay what clients have committed since a route was found."""
         here = self._look()
         if not here or here.timeline.name != route.timeline or not route.end:
@@ -152,7 +154,7 @@ class Restore:
         more = continuity.Logs(nowhere, here).follow(timelines.Leg(route.timeline, route.end, None), until)
         if more.hole:
             raise Refused(f"the last commits cannot be replayed: {more.hole}", "restore again")
-        replay.apply(more.segments)
+        self._replay.apply(more.segments)
         return route._replace(end=more.end, through=more.through)
 
     def _archive(self, what: Instance | None) -> None:

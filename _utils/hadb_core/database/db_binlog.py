@@ -34,9 +34,9 @@ def omissions(settings: Mapping[Any, Any]) -> list[str]:
         name: (said.get(name) or "").replace("\n", ",") for name in ("binlog_do_db", "binlog_ignore_db")
     }
     found = [f"{name}={value}" for name, value in filters.items() if value]
-    return found + ["sql_log_bin in init_connect"] * (
-        "sql_log_bin" in (said.get("init_connect") or "").lower()
-    )
+    if "sql_log_bin" in (said.get("init_connect") or "").lower():
+        found.append("sql_log_bin in init_connect")
+    return found
 
 
 def remarks(settings: Mapping[Any, Any]) -> Iterator[str]:

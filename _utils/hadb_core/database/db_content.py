@@ -139,6 +139,15 @@ def plan(facts: Mapping[str, Any], target: Wanted, where: Mapping[str, Any]) -> 
     return Plan(tuple(steps), tuple(_remarks(facts, target)))
 
 
+def password_steps(keys: Mapping[str, str], found: Mapping[str, Any], where: Mapping[str, Any]) -> list[Step]:
+    """Return the steps that give the accounts that are ``found`` their passwords; ``keys`` has each one's pillar key."""
+    steps = []
+    for who in sorted(keys.keys() & found.keys()):
+        name, _, host = who.rpartition("@")
+        steps += _account_steps(Account(name, (host,), password_key=keys[who]), host, found[who], where)
+    return steps
+
+
 def _database_steps(
     name: str, options: Mapping[str, str], there: Mapping[str, str] | None, where: Mapping[str, Any]
 ) -> list[Step]:

@@ -41,8 +41,11 @@ def said(err: str) -> str:
     return _STORED.sub("(hidden)", "\n".join(lines) or "the client gave no error message")
 
 
-def local_client(program: str, socket: str) -> list[str]:
-    """Return the client's command line for SQL by standard input, answers one a line."""
+def local_client(program: str, socket: str, *, raw: bool = True) -> list[str]:
+    """Return the client's command line for SQL by standard input, answers one a line.
+
+    Without ``raw`` it escapes the tabs and line breaks in values.
+    """
     return [
         program,
         "--no-defaults",
@@ -50,7 +53,7 @@ def local_client(program: str, socket: str) -> list[str]:
         f"--socket={socket}",
         "--user=root",
         "--batch",
-        "--raw",
+        *(["--raw"] if raw else []),
         "--skip-column-names",
         "--binary-mode",
         "--default-character-set=utf8mb4",

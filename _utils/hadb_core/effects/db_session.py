@@ -47,7 +47,7 @@ class DbSession:
 
     def _start(self) -> subprocess.Popen[bytes]:
         # Not raw: a statement in the process list may have tabs and line breaks.
-        argv = [word for word in db_server.local_client(db_client.program(), self._socket) if word != "--raw"]
+        argv = db_server.local_client(db_client.program(), self._socket, raw=False)
         return subprocess.Popen(
             [*argv, "--unbuffered", "--skip-reconnect"],
             stdin=subprocess.PIPE,
