@@ -190,7 +190,7 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
     replica = Replica("trixie", tmp_path / "replica").prepare(Replica.PAGE, slave_net_timeout=10)
     replica.inside = site.inside([])
     replica.share.mkdir()
-    packed = ssh.fetch(site.run, site.array, "tar", "-C", _EXPORT, "--sparse", "-cz", name)
+    packed = ssh.fetch(site.run, _home(site), "tar", "-C", "/backup", "--sparse", "-cz", name)
     subprocess.run(["tar", "-C", replica.share, "-xz"], input=packed, check=True)
     rows = "SELECT GROUP_CONCAT(id ORDER BY id) FROM glance.images"
     try:
