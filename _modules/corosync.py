@@ -14,7 +14,7 @@ from typing import Any
 
 import salt.utils.data
 
-from hadb_core import arguments, files
+from hadb_core import MANAGED, arguments, files
 from hadb_core.corosync import corosync_authkey, corosync_conf, corosync_plan, sealing
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.process import run
@@ -193,6 +193,7 @@ def write_configuration(text: str, path: str = CONFIGURATION) -> None:
     """
     if __salt__["corosync.installed"]():
         check(text)
+    files.keep(path, MANAGED)
     files.replace(path, text)
 
 

@@ -19,8 +19,15 @@ import time
 from typing import Any
 
 from hadb_core import files, untrusted
-from hadb_core.database import db_datadir, db_facts, db_pending, db_server, db_sql
-from hadb_core.effects import db_client
+from hadb_core.database import (
+    db_config,
+    db_datadir,
+    db_facts,
+    db_pending,
+    db_server,
+    db_sql,
+)
+from hadb_core.effects import db_client, server_paths
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.pillar import document
 from hadb_core.process import Result, run
@@ -122,6 +129,7 @@ def initialise(datadir: str, flavour: str, user: str = "mysql", config: str = CO
         draft.rmdir()
     else:
         draft.rename(datadir)
+    server_paths.make_on_volume(db_config.needs(files.read(config) or ""), account)
     _run(["sync", "--file-system", datadir])
 
 
@@ -138,7 +146,7 @@ def _make(draft: pathlib.Path, flavour: str, account: pwd.struct_passwd, config:
     draft.mkdir(mode=0o700)
     (draft / db_datadir.PARTIAL).touch()
     os.chown(draft, account.pw_uid, account.pw_gid)
-    _run(db_server.initialise(flavour, str(draft), account.pw_name, config), timeout=_SECONDS_TO_INITIALISE)
+    _run(db_server.initialise(flavour, str(draft), account.pw_name, _prepared(draft, account, config)), timeout=_SECONDS_TO_INITIALISE)
     if flavour == "mysql":
         _start(str(draft), flavour, config)
         db_client.execute(__salt__["cmd.run_all"], db_server.ROOT_BY_SOCKET, db_server.SOCKET)
@@ -372,8 +380,20 @@ def _start(datadir: str, flavour: str, config: str) -> None:
     account = pwd.getpwuid(pathlib.Path(datadir).stat().st_uid)
     untrusted.share(directory, account.pw_gid)
     program = db_client.which(("mariadbd", "mysqld") if flavour == "mariadb" else ("mysqld",))
+    config = _prepared(pathlib.Path(datadir), account, config)
     _run(db_server.temporary(program, datadir, account.pw_name, config))
     _wait(_answers, _SECONDS_TO_START, "the temporary server did not start")
+
+
+def _prepared(datadir: pathlib.Path, account: pwd.struct_passwd, config: str) -> str:
+    """Return the option file for a data directory, which may be a draft, and make the directories that it needs."""
+    text = files.read(config) or ""
+    fitted = db_config.for_draft(text, str(datadir))
+    server_paths.make_on_volume(db_config.needs(fitted), account)
+    if fitted == text:
+        return config
+    files.replace(f"{db_server.DIRECTORY}/my.cnf", fitted)
+    return f"{db_server.DIRECTORY}/my.cnf"
 
 
 def _answers() -> bool:

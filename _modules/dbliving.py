@@ -90,7 +90,7 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
         )
     if living["flavour"] != database["flavour"]:
         return items.by_fate([items.refused("server", living["flavour"], "correct hadb:database:flavour")])
-    config = db_config.render(db_config.of_pillar(database))
+    config = db_config.of_document(document)
     target = db_content.wanted(database["presets"], database["databases"], database["accounts"])
     keys = {f"{one.name}@{host}": one.password_key for one in target.accounts for host in one.hosts}
     content = __salt__["dbcontent.content"](living["flavour"], living["variables"]["socket"], keys)
@@ -99,6 +99,7 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
         settings = list(of_server.settings(living, config, _hidden(__salt__["dbtrial.variables"](document))))
     except Refused as error:
         settings = [items.refused("server", error.reason, error.remedy)]
+    settings += of_server.paths(living, point)
     if document["pacemaker"]["agents"] == "hadb":
         settings += of_server.temporary_files(living["variables"], config, files.text("/proc/self/mounts"))
     return items.by_fate([*settings, *of_server.accounts(content, target, config, resolves)])

@@ -6,6 +6,7 @@ Everything here is about one node and safe on any node at any time. The database
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import grp
 import hashlib
@@ -14,12 +15,12 @@ import pwd
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_config, db_fitness, db_node
-from hadb_core.effects import db_client, places
-from hadb_core.errors import NotReady, Refused, Unreadable
+from hadb_core.database import db_config, db_content, db_directories, db_facts, db_fitness, db_node
+from hadb_core.effects import db_client, expiry, places, server_paths
+from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from hadb_core.findings import Finding, finding
 from hadb_core.port import instance
 from hadb_core.process import run
@@ -160,11 +161,11 @@ def mask(unit: str | list[str]) -> None:
     run(__salt__["cmd.run_all"], ["systemctl", "mask", *([unit] if isinstance(unit, str) else unit)])
 
 
-def apparmor_facts(flavour: str) -> dict[str, Any]:
+def apparmor_facts(flavour: str, binary: str = "/usr/sbin/mysqld") -> dict[str, Any]:
     """Internal. Return AppArmor's files: ``{"enabled": bool, "profiles": {name: text}, "local": text}``.
 
-    flavour
-        ``mariadb`` or ``mysql``.
+    flavour, binary
+        ``mariadb`` or ``mysql``, and the server's program. ``profiles`` has the one that confines it, if any.
 
     CLI Example:
 
@@ -172,7 +173,7 @@ def apparmor_facts(flavour: str) -> dict[str, Any]:
 
         salt 'db*' dbnode.apparmor_facts mysql
     """
-    return places.apparmor(flavour, _APPARMOR)
+    return places.apparmor(flavour, _APPARMOR, binary)
 
 
 def apparmor_permit(path: str, text: str, profile: str) -> None:
@@ -192,7 +193,7 @@ def apparmor_permit(path: str, text: str, profile: str) -> None:
         salt db1 dbnode.apparmor_permit /etc/apparmor.d/local/usr.sbin.mysqld '  /dbmnt/mysql/** rwk,' \
             /etc/apparmor.d/usr.sbin.mysqld
     """
-    write(path, text)
+    files.replace(path, text)
     if (_APPARMOR / "profiles").exists() and pathlib.Path(profile).is_file():
         run(__salt__["cmd.run_all"], ["apparmor_parser", "--replace", "--write-cache", profile])
 
@@ -224,6 +225,7 @@ def write(path: str, text: str) -> None:
 
         salt db1 dbnode.write /etc/hadb/my.cnf "$(cat my.cnf)"
     """
+    files.keep(path, db_config.HEADER)
     files.replace(path, text)
 
 
@@ -272,16 +274,22 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
         db_client.server(database["flavour"], database["binary"])
     except NotReady as error:
         return [finding("server-unstartable", error.reason, error.remedy).returned()]
+    mount_point = document["storage"]["filesystem"]["mount_point"]
+    settings = server_paths.configured(database["config_file"])
+    written = db_directories.local(settings, mount_point)
     found = [
-        *_config(database),
+        *_config(database, mount_point),
+        *db_directories.taken(written, server_paths.entries(written), database["user"]["name"]),
         *_account(database["user"]),
         *db_fitness.confined(
             database,
             document["backup"].get("directory", ""),
-            __salt__["dbnode.apparmor_facts"](database["flavour"]),
+            __salt__["dbnode.apparmor_facts"](database["flavour"], database["binary"]),
+            settings,
         ),
         *_port(database),
         *_running(document),
+        *_collation(database),
     ]
     return [one.returned() for one in found]
 
@@ -306,7 +314,7 @@ def certificates(config: str) -> dict[str, str]:
     }
 
 
-def _config(database: dict[str, Any]) -> Iterator[Finding]:
+def _config(database: dict[str, Any], mount_point: str) -> Iterator[Finding]:
     path = database["config_file"]
     text = files.read(path)
     if text is None:
@@ -319,16 +327,21 @@ def _config(database: dict[str, Any]) -> Iterator[Finding]:
     if database["user"]["name"] not in __salt__["dbnode.identities"](database["user"])["users"]:
         return  # as nobody else can it be asked
     found = __salt__["dbtrial.faults"](
-        text, database["flavour"], database["binary"], database["settings"], start=False
+        text,
+        database["flavour"],
+        database["binary"],
+        database["settings"],
+        start=False,
+        mount_point=mount_point,
     )
     for fault in found:
         yield finding(
             "server-unstartable", fault, "correct the pillar, then run `state.apply hadb` on this node"
         )
-    for name, value in _certificates(text):
-        yield from db_fitness.certificate(
-            name, value, _end(value), datetime.datetime.now(datetime.timezone.utc)
-        )
+    settings, utc = db_config.of_server(text), datetime.timezone.utc
+    if first := expiry.first_end(__salt__["cmd.run_all"], expiry.read(settings)):
+        name, ends = first[0], datetime.datetime.fromtimestamp(first[1], utc)
+        yield from db_fitness.certificate(name, settings[name], ends, datetime.datetime.now(utc))
 
 
 def _account(user: dict[str, Any]) -> Iterator[Finding]:
@@ -368,15 +381,22 @@ def _running(document: dict[str, Any]) -> Iterator[Finding]:
         yield from db_fitness.other_clock(time.localtime().tm_gmtoff, there)
 
 
+def _collation(database: dict[str, Any]) -> Iterator[Finding]:
+    if database["flavour"] == "mariadb" and places.socket_made(database["socket"]):
+        # A server that does not answer is another finding.
+        with contextlib.suppress(CommandFailed):
+            rows = db_client.query(
+                __salt__["cmd.run_all"], db_facts.COLLATIONS["mariadb"], database["socket"]
+            )
+            facts = db_facts.content("mariadb", rows, lambda *_: None)
+            yield from (finding("collation", remark, "") for remark in db_content.collations(facts))
+
+
 def _certificates(text: str) -> Iterator[tuple[str, str]]:
     """Yield setting and file of each certificate that an option file names and that is there."""
     for name, value in db_config.of_server(text).items():
         if name in _CERTIFICATES and Path(value).is_file():
             yield name, value
-
-
-def _end(path: str) -> datetime.datetime:
-    return cast("datetime.datetime", _certificate(path).not_valid_after).replace(tzinfo=datetime.timezone.utc)
 
 
 def _certificate(path: str) -> Any:

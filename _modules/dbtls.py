@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_tls
+from hadb_core.database import db_tls, pem
 from hadb_core.effects import db_client
 from hadb_core.errors import Invalid
 from hadb_core.pillar import document
@@ -34,7 +34,8 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
     socket
         The server's local socket.
 
-    ``{"faults": [sentence, ...], "outdated": [path, ...], "reload": whether a running server has older ones}``.
+    ``{"faults": [sentence, ...], "outdated": [path, ...], "reload": whether a running server has older ones}``,
+    and ``exposed``, a file that everybody can read, where a release before 1.1 has copied a key there.
 
     CLI Example:
 
@@ -57,6 +58,7 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
         "faults": db_tls.faults(material, names),
         "outdated": outdated,
         "reload": is_newer and _uses_them(socket),
+        **({"exposed": db_tls.CA} if pem.keys(files.read(db_tls.CA) or "") else {}),
     }
 
 

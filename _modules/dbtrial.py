@@ -24,14 +24,14 @@ from hadb_core.database import (
     db_fitness,
     db_fixed,
     db_memory,
+    db_paths,
     db_server,
     db_tls,
     db_trial,
 )
-from hadb_core.effects import db_client, places
+from hadb_core.effects import db_client, places, server_paths
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from hadb_core.process import run
-from hadb_core.resources import CIB_FILE
 
 __virtualname__ = "dbtrial"
 
@@ -54,6 +54,7 @@ def faults(
     settings: dict[str, Any] | None = None,
     start: bool = True,
     path: str = CONFIG,
+    mount_point: str = "",
 ) -> list[str]:
     """Internal. Return why a server would not start on this node with an option file, one sentence each; empty if it would.
 
@@ -68,6 +69,8 @@ def faults(
         server is only asked whether it understands the file.
     path
         The option file that is there: a named time zone that it has already is not looked up again.
+    mount_point
+        Of the volume; default: the directory above the data directory.
 
     Raises ``NotReady`` where no server is installed.
 
@@ -81,20 +84,21 @@ def faults(
     keys, chosen = db_config.keys(flavour, settings or {}), db_config.of_server(text)
     found = _too_large(chosen)
     datadir = pathlib.Path(chosen["datadir"])
-    absent = _absent(datadir)
-    user = chosen.get("user", "mysql")
-    for name, place in db_trial.places(text, absent).items():
-        if not _writable(user, place):
-            found.append((name, f"user {user} cannot write to directory {place}"))
-    old = db_config.of_server(files.read(path) or "")
-    if old and _is_made(datadir):
-        found += db_fixed.changed(old, chosen)
+    volume = mount_point or str(datadir.parent)
+    found += server_paths.unusable(__salt__["cmd.run_all"], chosen, volume)
+    old = server_paths.configured(path)
+    if old and server_paths.is_made(datadir):
+        # An operator moves these onto the volume while the server is stopped.
+        movable = [] if places.socket_made(chosen["socket"]) else db_paths.misplaced(old, volume)
+        found += [
+            one for one in db_fixed.changed(old, chosen) if one[0] not in {use.option for use in movable}
+        ]
     if start and not _zone_is_known(chosen.get("default_time_zone", ""), chosen, path):
         found.append(("default_time_zone", db_trial.NO_ZONES))
     mark = _mark(text, program)
     if not start and files.read(_ACCEPTED) == mark:
         return _sentences(found, chosen, keys)
-    with _trial(text, flavour, program) as (directory, program, tried):
+    with _trial(text, flavour, program, volume) as (directory, program, tried):
         told = _complaints(tried, keys, lambda config: _ask(flavour, program, directory, config))
         if start and not told:
             told = _complaints(tried, keys, lambda config: _start(flavour, program, directory, config))
@@ -116,8 +120,13 @@ def variables(document: dict[str, Any]) -> dict[str, str]:
         salt db1 dbtrial.variables "$(cat document.json)"
     """
     database = document["database"]
-    flavour, text = database["flavour"], db_config.render(db_config.of_pillar(database))
-    with _trial(text, flavour, db_client.server(flavour, database["binary"])) as (directory, program, tried):
+    flavour, text = database["flavour"], db_config.of_document(document)
+    volume = document["storage"]["filesystem"]["mount_point"]
+    with _trial(text, flavour, db_client.server(flavour, database["binary"]), volume) as (
+        directory,
+        program,
+        tried,
+    ):
         file = f"{directory}/variables"
         tried = f"{db_trial.without(tried, 'secure_file_priv')}secure_file_priv = {directory}\n"
         if said := _start(flavour, program, directory, tried, db_trial.dump(flavour, file)):
@@ -131,14 +140,16 @@ def variables(document: dict[str, Any]) -> dict[str, str]:
 
 
 @contextlib.contextmanager
-def _trial(text: str, flavour: str, program: str) -> Iterator[tuple[str, str, str]]:
+def _trial(text: str, flavour: str, program: str, volume: str) -> Iterator[tuple[str, str, str]]:
     """Give the directory, the program and the option file for trials of an option file."""
     chosen = db_config.of_server(text)
     with _directory(chosen.get("user", "mysql"), db_trial.NEEDED[flavour]) as directory:
         # Whoever looks for a second server on this node by its name must not find the trial.
         named = pathlib.Path(directory, db_trial.NAME)
         named.symlink_to(program)
-        tried = db_trial.text(text, directory, _absent(pathlib.Path(chosen["datadir"])))
+        tried = db_trial.text(
+            text, directory, "" if places.is_on_volume(pathlib.Path(chosen["datadir"])) else volume
+        )
         if db_tls.IDENTITY in text and not pathlib.Path(db_tls.IDENTITY).exists():
             # A dry run has not installed it.
             tried = functools.reduce(db_trial.without, db_tls.SETTINGS, tried)
@@ -164,7 +175,8 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
     document
         The merged settings, as ``hadb.document`` returns them.
 
-    The sentences of :func:`faults`. Where no server is installed yet only the memory is compared.
+    The sentences of :func:`faults`. Only the memory is compared where no server is installed yet, or AppArmor
+    lacks the rules that come with the next run.
 
     CLI Example:
 
@@ -173,39 +185,26 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
         salt-call dbtrial.of_pillar "$(salt-call --out=json hadb.document | jq -c .local)"
     """
     database = document["database"]
-    text = db_config.render(db_config.of_pillar(database))
-    path = database["config_file"]
-    try:
-        return faults(
-            text,
-            database["flavour"],
-            database["binary"],
-            database["settings"],
-            files.read(path) != text,
-            path,
-        )
-    except NotReady:
-        chosen = db_config.of_server(text)
-        return _sentences(
-            _too_large(chosen), chosen, db_config.keys(database["flavour"], database["settings"])
-        )
+    text, path = db_config.of_document(document), database["config_file"]
+    chosen = db_config.of_server(text)
+    profiles = places.apparmor(database["flavour"], binary=database["binary"])
+    if not any(db_fitness.confined(database, document["backup"].get("directory", ""), profiles, chosen)):
+        with contextlib.suppress(NotReady):
+            return faults(
+                text,
+                database["flavour"],
+                database["binary"],
+                database["settings"],
+                files.read(path) != text,
+                path,
+                document["storage"]["filesystem"]["mount_point"],
+            )
+    return _sentences(_too_large(chosen), chosen, db_config.keys(database["flavour"], database["settings"]))
 
 
 def _too_large(chosen: dict[str, str]) -> list[tuple[str, str]]:
     lacking = db_memory.lacking(chosen, _memory())
     return [(db_memory.largest(chosen), lacking)] if lacking else []
-
-
-def _absent(datadir: pathlib.Path) -> str:
-    """Return where the volume would be mounted, if it is not."""
-    if not datadir.is_dir():
-        return str(datadir.parent)
-    return "" if places.is_on_volume(datadir) else str(datadir)
-
-
-def _is_made(datadir: pathlib.Path) -> bool:
-    """Return whether there is an instance: on the volume, or on the other node by what the cluster manages."""
-    return places.has_instance(datadir) or f'"{datadir}"' in (files.read(CIB_FILE) or "")
 
 
 def _zone_is_known(zone: str, chosen: dict[str, str], path: str) -> bool:
@@ -299,19 +298,6 @@ def _directory(user: str, needed: int) -> Iterator[str]:
         shutil.rmtree(directory, ignore_errors=True)
         with contextlib.suppress(OSError):  # a server of dbinstance.serve has its socket there
             place.rmdir()
-
-
-def _writable(user: str, place: str) -> bool:
-    argv = [
-        "setpriv",
-        f"--reuid={user}",
-        f"--regid={pwd.getpwnam(user).pw_gid}",
-        "--init-groups",
-        "test",
-        "-w",
-        place,
-    ]
-    return run(__salt__["cmd.run_all"], argv, answers=(0, 1)).code == 0
 
 
 def _memory() -> int:

@@ -8,6 +8,7 @@ import grp
 import json
 import pathlib
 import pwd
+import re
 import socket
 import time
 from collections.abc import Callable, Iterable, Mapping
@@ -17,8 +18,8 @@ import salt.utils.path
 import salt.version
 
 from hadb_core import VERSION, files, notices
-from hadb_core.database import db_tls
-from hadb_core.effects import attributes
+from hadb_core.database import db_config, db_paths, db_tls
+from hadb_core.effects import attributes, ports, server_paths
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
 from hadb_core.findings import Finding, finding
@@ -35,6 +36,8 @@ Settings = Mapping[str, Any]
 
 # The modules that judge whether this node could take over; BMCs and links have the proofs "fencing" and "membership".
 _UNFIT = ("pacemaker", "halvm", "dbnode")
+_LEGACY_TABLES = ("/proc/net/ip_tables_names", "/proc/net/ip6_tables_names")
+_UFW = "/etc/ufw/ufw.conf"
 _FENCED = "/var/lib/hadb/fenced"
 
 
@@ -53,7 +56,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
         ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
-        ``offsite``.
+        ``offsite``, ``feature_set``.
     pillar
         What counts besides the minion's own for this job, as for ``state.apply``.
 
@@ -135,7 +138,12 @@ def _system(settings: Settings) -> dict[str, Any]:
         "neighbours": _at_vips([vip["address"] for vip in settings["vips"].values()], links),
         "ids": _ids(settings["database"]["user"]),
         "cables": __salt__["heartbeat.check"](settings),
-        "firewall": _firewall(settings),
+        **_firewall(settings),
+        "peer_port": _peer_port(settings),
+        "os": [__grains__.get("os", ""), str(__grains__.get("osmajorrelease", ""))],
+        "has_own_packages": "packages" in (__pillar__.get("hadb") or {}),
+        "placeholders": documents.placeholders(__pillar__.get("hadb")),
+        **_paths(settings),
     }
 
 
@@ -150,13 +158,38 @@ def _at_vips(vips: list[str], links: list[dict[str, Any]]) -> dict[str, str | No
     return found
 
 
-def _firewall(settings: Settings) -> dict[str, list[str]]:
-    """Return which of hadb's ports this node's packet filter keeps out; without ``nft`` there is nobody to ask."""
-    if not salt.utils.path.which("nft"):
-        return {}
-    return firewall.closed(
-        json.loads(_run(["nft", "--json", "list", "ruleset"]).out), firewall.wanted(settings)
-    )
+def _firewall(settings: Settings) -> dict[str, Any]:
+    """Return which of hadb's ports this node's packet filter surely keeps out, and whose rules cannot be read."""
+    which = salt.utils.path.which
+    ruleset = json.loads(_run(["nft", "--json", "list", "ruleset"]).out) if which("nft") else {"nftables": []}
+    has_legacy = any("filter" in (files.read(table) or "") for table in _LEGACY_TABLES)
+    is_unread = has_legacy or firewall.has_foreign_rules(ruleset)
+    if not is_unread and not which("nft") and which("iptables-save"):
+        is_unread = bool(re.search(r"\b(DROP|REJECT)\b", _run(["iptables-save"]).out))
+    uses_ufw = re.search(r"^ENABLED=yes", files.read(_UFW) or "", re.MULTILINE)
+    return {
+        "firewall": firewall.closed(ruleset, firewall.wanted(settings)),
+        "unread_firewall": ("ufw" if uses_ufw else "iptables") if is_unread else "",
+    }
+
+
+def _peer_port(settings: Settings) -> str:
+    """Return why the database's port on the other node cannot be reached from here, ``""`` where it can."""
+    peer = settings["nodes"][documents.peer_of(settings, socket.gethostname())]
+    return ports.connect(peer["address"], settings["database"]["port"], needs_listener=False)
+
+
+def _paths(settings: Settings) -> dict[str, Any]:
+    """Return the paths that the pair's server has already, and what tells the files that it reads from others."""
+    wanted = db_config.of_server(db_config.of_document(settings))
+    read = db_paths.shared_files(wanted, settings["storage"]["filesystem"]["mount_point"])
+    there = server_paths.in_force(settings["database"]["config_file"])
+    return {"paths": [one.path for one in there], "digests": server_paths.digests(read)}
+
+
+def _feature_set(_settings: Settings) -> str:
+    """Return the installed Pacemaker's feature set, such as ``3.16.2``."""
+    return "".join(re.findall(r"Supporting v([\d.]+)", _run(["pacemakerd", "--features"]).out))
 
 
 def _interfaces(links: list[dict[str, Any]]) -> dict[str, list[str]]:
@@ -333,6 +366,7 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "unfit": _unfit,
     "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),
     "backup": _backup,
+    "feature_set": _feature_set,
     "offsite": lambda settings: attributes.asked(__salt__["cmd.run_all"], notices.OFFSITE),
     "configuration": lambda settings: __salt__["pacemaker.objections"](settings),
     "settings": _settings,

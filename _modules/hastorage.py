@@ -8,7 +8,7 @@ from pathlib import Path
 
 import salt.utils.path
 
-from hadb_core import files
+from hadb_core import MANAGED, files
 from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import CommandFailed, HadbError, NotStarted, Refused
 from hadb_core.process import run
@@ -16,6 +16,7 @@ from hadb_core.storage import (
     block_devices,
     lvm_config,
     lvm_report,
+    multipath_carried,
     multipath_site,
     reservation,
     storage_volume,
@@ -194,6 +195,7 @@ def write_lvmlocal(path, content):
         except CommandFailed as error:
             raise Refused(f"LVM does not accept the new {path}: {lvm_config.complaint(error.err, content)}",
                           "the old file stays in use; correct hadb:storage:lvm") from error
+    files.keep(path, MANAGED)
     files.replace(path, content)
 
 
@@ -223,6 +225,22 @@ def check_multipath_conf(path, content):
     multipath_site.check(said.err, said.out, str(path), content, drop_ins)
 
 
+def carry_over(content):
+    """
+    Internal. Write what goes on counting of a site's own multipath.conf to /etc/multipath/conf.d.
+
+    content
+        All that the file shall hold.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' hastorage.carry_over 'devices {}'
+    """
+    files.replace(multipath_carried.PATH, content)
+
+
 def write_multipath_conf(path, content):
     """
     Internal. Replace multipath.conf, after multipath itself has read the new one, and let a running multipathd read it.
@@ -245,6 +263,7 @@ def write_multipath_conf(path, content):
         if first:
             Path(path).unlink()
         raise
+    files.keep(path, MANAGED)
     files.replace(path, content)
     if __salt__["service.status"]("multipathd"):
         _run("multipathd", "reconfigure")

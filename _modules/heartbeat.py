@@ -1,25 +1,40 @@
 """Read and change the interfaces of the direct cables between the nodes.
 
-Only the interfaces that the pillar names are touched, through ifupdown, Debian's own way, and
-a drop-in file that belongs to hadb.
+Only the interfaces that the pillar names are touched, through what manages the node's network
+(ifupdown, Netplan or systemd-networkd), and files that belong to hadb.
 """
 
 import json
 import socket
+import tempfile
+import time
+from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
 import salt.utils.path
+import salt.utils.yaml
 
 from hadb_core import files
 from hadb_core.errors import CommandFailed, Refused, Unreadable
-from hadb_core.heartbeat import heartbeat_ifupdown, heartbeat_plan, heartbeat_wanted
+from hadb_core.heartbeat import (
+    heartbeat_ifupdown,
+    heartbeat_managers,
+    heartbeat_networkd,
+    heartbeat_plan,
+    heartbeat_wanted,
+)
+from hadb_core.heartbeat.heartbeat_managers import IFUPDOWN, NETPLAN, NETWORKD
 from hadb_core.pillar import interfaces
 from hadb_core.process import Result, run
 
 __virtualname__ = "heartbeat"
 
 _INTERFACES = Path("/etc/network/interfaces")
+_NET = "/sys/class/net"
+_NETWORKD_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/systemd-networkd.service")
+_GENERATED = "/run/systemd/network/10-netplan-{}.network"
+_CONFIGURED = 30  # s
 
 
 def __virtual__() -> str:
@@ -35,12 +50,19 @@ def facts() -> dict[str, Any]:
 
         salt 'db*' heartbeat.facts
     """
-    drop_in = Path(heartbeat_ifupdown.PATH)
+    links = heartbeat_plan.read_links(_json(["ip", "-json", "-details", "address", "show"]))
+    manager, declared = _manager(links)
+    if manager == IFUPDOWN and not heartbeat_ifupdown.reads_drop_ins(files.text(_INTERFACES)):
+        raise Refused(
+            f"{_INTERFACES} does not read /etc/network/interfaces.d",
+            "add Debian's line `source /etc/network/interfaces.d/*` to it",
+        )
     return {
-        "file": files.read(drop_in),
-        "links": heartbeat_plan.read_links(_json(["ip", "-json", "-details", "address", "show"])),
+        "manager": manager,
+        "files": {str(path): files.text(path) for path in _own_files()[manager]},
+        "links": links,
         "default_routes": sorted(_default_routes()),
-        "declared": _declared(drop_in),
+        "declared": declared,
         "corosync_running": __salt__["corosync.running"](),
     }
 
@@ -72,10 +94,10 @@ def check(document: dict[str, Any]) -> list[dict[str, str]]:
 
 
 def write_file(path: str, text: str) -> None:
-    """Internal. Put the drop-in file in place; nothing is brought up or down by it.
+    """Internal. Put one of hadb's files in place; nothing is brought up or down by it.
 
     path, text
-        The file and what goes into it.
+        The file and what goes into it; without a text it is removed.
 
     CLI Example:
 
@@ -83,11 +105,23 @@ def write_file(path: str, text: str) -> None:
 
         salt db1 heartbeat.write_file /etc/network/interfaces.d/hadb-heartbeat "$TEXT"
     """
-    files.replace(path, text)
+
+    def judge(draft: str) -> None:
+        with tempfile.TemporaryDirectory(prefix="hadb-netplan-") as root:
+            files.replace(root + path, files.text(draft), mode=0o600)
+            _run(["netplan", "get", f"--root-dir={root}"])
+
+    if not text:
+        Path(path).unlink(missing_ok=True)
+    elif path == heartbeat_networkd.NETPLAN:
+        # Netplan complains about a file that others can read.
+        files.replace(path, text, mode=0o600, judge=judge)
+    else:
+        files.replace(path, text)
 
 
 def up(interface: str) -> None:
-    """Internal. Bring an interface up as its file says, also when ifupdown thinks that it is up already.
+    """Internal. Bring an interface up as its file says, also when its manager thinks that it is up already.
 
     interface
         Its name.
@@ -98,8 +132,23 @@ def up(interface: str) -> None:
 
         salt db1 heartbeat.up vec1
     """
-    # A hand that removed the address did not tell ifupdown, hence --force.
-    _run(["ifup", "--force", interface])
+    manager, _ = _manager()
+    if manager == IFUPDOWN:
+        # A hand that removed the address did not tell ifupdown, hence --force.
+        _run(["ifup", "--force", interface])
+        return
+    # Not `netplan apply`, which configures every interface anew and so takes the VIPs off theirs.
+    is_new = files.changed(heartbeat_networkd.NETPLAN) > files.changed(_GENERATED.format(interface))
+    if manager == NETPLAN and is_new:
+        _run(["netplan", "generate"])
+    _run(["systemctl", "start", "systemd-networkd"])
+    _run(["networkctl", "reload"])
+    if Path(_NET, interface).exists():
+        _run(["networkctl", "reconfigure", interface])
+    # It works in the background; the state looks again.
+    deadline = time.monotonic() + _CONFIGURED
+    while not _has_address(interface) and time.monotonic() < deadline:
+        time.sleep(0.2)
 
 
 def down(interface: str) -> None:
@@ -114,7 +163,12 @@ def down(interface: str) -> None:
 
         salt db1 heartbeat.down vec1
     """
-    _run(["ifdown", "--force", interface])
+    if _manager()[0] == IFUPDOWN:
+        _run(["ifdown", "--force", interface])
+    elif Path(_NET, interface, "bonding").exists():
+        _run(["ip", "link", "delete", interface])
+    else:
+        _run(["ip", "address", "flush", "dev", interface])
 
 
 def link_up(interface: str) -> None:
@@ -168,31 +222,59 @@ def bond_options(bond: str, options: dict[str, str]) -> None:
     _run(["ip", "link", "set", "dev", bond, "type", "bond", *words])
 
 
-def _declared(drop_in: Path) -> dict[str, str]:
-    """Return interface -> file for everything that ifupdown knows from elsewhere.
+def _own_files() -> dict[str, list[Path]]:
+    """Return the files that hadb has written, by manager."""
+    patterns = {
+        IFUPDOWN: heartbeat_ifupdown.PATH,
+        NETPLAN: heartbeat_networkd.NETPLAN,
+        NETWORKD: f"{heartbeat_networkd.NETWORKD}-*",
+    }
+    return {manager: sorted(Path(one).parent.glob(Path(one).name)) for manager, one in patterns.items()}
 
-    Raises :class:`~hadb_core.errors.Refused` when this node's network is not ifupdown's.
+
+def _manager(links: Collection[str] = ()) -> tuple[str, dict[str, str]]:
+    """Return who gets the cables, and the file of each interface that any of them knows from elsewhere.
+
+    Raises :class:`~hadb_core.errors.Refused` when none of them manages this node's network.
     """
-    text = files.read(_INTERFACES)
-    if text is None or not salt.utils.path.which("ifup"):
-        raise Refused(
-            "this node's network is not managed by ifupdown",
-            "install ifupdown, or configure the direct cables by hand and set hadb:heartbeat:manage to false",
-        )
-    if not heartbeat_ifupdown.reads_drop_ins(text):
-        raise Refused(
-            f"{_INTERFACES} does not read /etc/network/interfaces.d",
-            "add Debian's line `source /etc/network/interfaces.d/*` to it",
-        )
-    others = {_INTERFACES: text}
-    others.update(
-        {
-            file: files.read(file) or ""
-            for file in drop_in.parent.glob("*")
-            if file.is_file() and file != drop_in
-        }
-    )
-    return {name: str(file) for file, text in others.items() for name in heartbeat_ifupdown.declared(text)}
+    ours, which = _own_files(), salt.utils.path.which
+
+    def others(manager: str, beside: str, pattern: str) -> dict[str, str]:
+        found = sorted(Path(beside).parent.glob(pattern))
+        return {str(file): files.text(file) for file in found if file.is_file() and file not in ours[manager]}
+
+    of_ifupdown = {
+        str(_INTERFACES): files.read(_INTERFACES) or "",
+        **others(IFUPDOWN, heartbeat_ifupdown.PATH, "*"),
+    }
+    declared = {
+        IFUPDOWN: {
+            name: file for file, text in of_ifupdown.items() for name in heartbeat_ifupdown.declared(text)
+        },
+        NETPLAN: {
+            name: file
+            for file, text in others(NETPLAN, heartbeat_networkd.NETPLAN, "*.yaml").items()
+            for name in heartbeat_networkd.declared_by_netplan(salt.utils.yaml.safe_load(text), links)
+        },
+        NETWORKD: {
+            name: file
+            for file, text in others(NETWORKD, heartbeat_networkd.NETWORKD, "*.net[wd]*").items()
+            for name in heartbeat_networkd.declared_by_networkd(text)
+        },
+    }
+    is_usable = {
+        IFUPDOWN: _INTERFACES.exists() and which("ifup"),
+        NETPLAN: (declared[NETPLAN] or ours[NETPLAN]) and which("netplan"),
+        NETWORKD: _NETWORKD_AT_BOOT.is_symlink(),
+    }
+    usable = [name for name, known in is_usable.items() if known]
+    everywhere = {name: file for manager in usable for name, file in declared[manager].items()}
+    return heartbeat_managers.chosen(usable, ours, declared), everywhere
+
+
+def _has_address(interface: str) -> bool:
+    shown = ["ip", "-oneline", "address", "show", "dev", interface, "scope", "global"]
+    return Path(_NET, interface).exists() and bool(_run(shown).out)
 
 
 def _default_routes() -> set[str]:

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import MANAGED, files
 from hadb_core.effects import cluster, watchdog
 from hadb_core.errors import CommandFailed, NotProven, Refused, Unreadable
 from hadb_core.process import Result, run
@@ -122,8 +122,7 @@ def arm(document: dict[str, Any]) -> None:
     """
     wanted = _wanted(document)
     _mapped(wanted)
-    if sbd.own_watchdog(before := files.read(sbd.CONFIG) or ""):
-        files.replace(f"{sbd.CONFIG}.before-hadb", before)
+    files.keep(sbd.CONFIG, MANAGED)
     files.replace(sbd.CONFIG, sbd.config(wanted))
     # This also has systemd read hadb's drop-in.
     _run("systemctl", "enable", _UNIT)

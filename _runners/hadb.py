@@ -147,6 +147,11 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     holds = sorted({hold for known in views.values() for hold in known["holds"]})
     # Of the node that knows most: one that is cut off takes the other for lost.
     foreseen = next((facts[node].get("takeover") for node, known in views.items() if known is best), None)
+    if best and (outdated := _outdated(master, views, best)):
+        waits.insert(0, f"{outdated.node}: {outdated.found}; {outdated.remedy}")
+        foreseen = (
+            {**foreseen, "obstacles": [outdated.returned()]} if foreseen and "ready" in foreseen else None
+        )
     bmc = _bmc(master, settings, where) if headline.idle_fence(best, where) else ""
     # Where no Pacemaker is seen, the database may well run on a node that has told nothing.
     untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
@@ -215,8 +220,8 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
         proof: report(found) for proof, found in findings.items() if found
     }
     warnings = [*takeover.warnings(facts), *cib_fencing.lone_level(settings)]
-    if warnings:
-        result["warnings"] = report(warnings)
+    if lines := [*map(str, warnings), *preflight.warnings(settings, facts)]:
+        result["warnings"] = "\n".join(lines)
     return _failed(result) if any(findings.values()) else result
 
 
@@ -252,8 +257,9 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
     if document["backup"].get("directory") and document["backup"]["log"]:
         remarks += db_binlog.remarks(document["database"]["settings"])
-    pillar: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     facts = master["hadb_master.facts"](_PREFLIGHT)
+    remarks += preflight.warnings(document, facts)
+    pillar: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     found = [*preflight.check(document, facts), *_silent_device(master, document)]
     if found:
         return _failed({**pillar, "preflight": report(found)})
@@ -279,6 +285,19 @@ def _bmc(master: Any, settings: Mapping[str, Any], node: str) -> str:
     peer = documents.peer_of(settings, node)
     known = master["hadb_master.facts"](["bmc"], quick=True).get(peer, {}).get("bmc", {})
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
+
+
+def _outdated(master: Any, views: Mapping[str, Any], best: Mapping[str, Any]) -> Finding | None:
+    """Return that a node which answers is too old to join the cluster."""
+    outside = [
+        node
+        for node, own in views.items()
+        if not own["running"] or not best["nodes"].get(node, {}).get("online")
+    ]
+    if not outside:
+        return None
+    told = master["hadb_master.facts"](["feature_set"], quick=True)
+    return standstill.outdated(outside[0], {node: known.get("feature_set") for node, known in told.items()})
 
 
 def _minions(master: Any) -> Collection[str]:

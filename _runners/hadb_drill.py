@@ -50,6 +50,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
         raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
     first, second = pair.passive, pair.active
     pair.refuse_unable(first)
+    pair.refuse_newer_server(first, "finish the upgrade first, see docs/howto/upgrade-debian.md")
     pair.refuse_to_end((first, second), "fence each node by itself, {} last: docs/howto/test-fencing.md")
     has_sbd = "sbd" in pair.settings["fencing"]
     if test or not yes:

@@ -9,6 +9,8 @@ from hadb_pair import Pair
 
 __virtualname__ = "hadb"
 
+_CONSENT = "add major=True"
+
 
 def __virtual__() -> str:
     return __virtualname__
@@ -19,7 +21,11 @@ _told = hadb_salt.told(lambda: __context__)
 
 @_told
 def switchover(
-    to: str | None = None, force: bool = False, test: bool = False, cluster: str | None = None
+    to: str | None = None,
+    force: bool = False,
+    test: bool = False,
+    cluster: str | None = None,
+    major: bool = False,
 ) -> dict[str, Any]:
     """
     Move the database to the other node, and report the downtime.
@@ -32,6 +38,9 @@ def switchover(
         Only say what would be done.
     cluster
         Which one, where the master looks after several and no node was named: its ``cluster_name``, or one of its minions.
+    major
+        Consent to a move to a later series of the database server, from which there is no way back. A backup is made
+        first where the pillar has backups, and ``mariadb-upgrade`` runs at the end.
 
     Refuses before anything stops when the node could not run the database, a long transaction would have to be rolled back,
     or ``hadb.orch`` is under way. Dirty pages are flushed while clients still work. No ban and no preference is left behind. The exit code is 1 when the database is not there afterwards.
@@ -48,13 +57,16 @@ def switchover(
         return {"result": f"{to} has the database already"}
     if not force:
         pair.refuse_unable(to)
+    if not major:
+        pair.refuse_newer_server(to, _CONSENT)
     if test:
         if not force:
             pair.drain(test=True)
         return {
             "result": f"{to} can take over; the database would move there from {pair.active or 'no node'}"
         }
-    return {"result": f"{to} has the database", **pair.move(to, "hadb.switchover", force)}
+    moved = _move(pair, to, "hadb.switchover", force)
+    return moved if "retcode" in moved else {**moved, "result": f"{to} has the database"}
 
 
 @_told
@@ -81,7 +93,7 @@ def maintain(
         Do all of it: empty the node, give it its distribution's new packages, reboot it and take it back. Without a node for both, one
         after the other, with one switchover in all; what has nothing to wait for is left alone. Interrupted, it can be started again.
     major
-        With ``upgrade``: consent to a new series of the database server, from which there is no way back. A backup
+        Consent to a new series of the database server, from which there is no way back. A backup
         is made first where the pillar has backups, and ``mariadb-upgrade`` runs at the end.
 
     CLI Example:
@@ -105,11 +117,16 @@ def maintain(
     pair.refuse_without_vote()
     if moves:
         pair.refuse_unable(other)
+    if moves and not major:
+        pair.refuse_newer_server(other, _CONSENT)
     if test:
         return {"result": f"{node} would be in standby{f', and {other} have the database' if moves else ''}"}
-    moved = _empty(pair, node)
+    moved = _move(pair, other, "hadb.maintain") if moves else {}
+    if "retcode" in moved:
+        return moved
+    pair.do("pacemaker.standby", node)
     back = f"`salt-run hadb.maintain {node} done=True`"
-    return {"result": f"{node} is in standby: patch it, reboot it, then {back}", **moved}
+    return {**moved, "result": f"{node} is in standby: patch it, reboot it, then {back}"}
 
 
 @_told
@@ -154,6 +171,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
         return {"result": "all settings are applied", "online": settled["done"]}
     to = pair.passive
     pair.refuse_unable(to)
+    pair.refuse_newer_server(to, "`salt-run hadb.switchover major=True` applies the settings too")
     moved = pair.move(to, "hadb.pending")
     left = _settings(pair, "dbinstance.pending")
     if left:
@@ -163,11 +181,20 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
     return {"result": f"all settings are applied; {to} has the database", "online": settled["done"], **moved}
 
 
-def _empty(pair: Pair, node: str) -> dict[str, Any]:
-    """Put a node into standby; where it has the database, that moves first, and the outage is returned."""
-    moved = pair.move(pair.other(node), "hadb.maintain") if node == pair.active else {}
-    pair.do("pacemaker.standby", node)
-    return moved
+def _move(pair: Pair, to: str, by: str, force: bool = False) -> dict[str, Any]:
+    """Move the database; to a new series with a backup before, and the upgrade of the system tables after."""
+    if not pair.newer_server(to):
+        return pair.move(to, by, force)
+    saved = _backup(pair)
+    return saved if "retcode" in saved else {**saved, **pair.move(to, by, force), **hadb_upgrade.finish(pair)}
+
+
+def _backup(pair: Pair) -> dict[str, Any]:
+    """Make a backup where the pillar has backups; return its failure, or what to report."""
+    if not pair.settings["backup"].get("directory"):
+        return {}
+    saved: dict[str, Any] = __salt__["hadb.backup"](pair.name)
+    return saved if "retcode" in saved else {"backup": saved["result"]}
 
 
 def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str, Any]:
@@ -178,11 +205,12 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str,
     waiting = {node: list(packages) for node, packages in offered.items()}
     due = [node for node in nodes if waiting[node] or node == cut_off]
     series = hadb_upgrade.new_series(pair, offered)
+    warned = hadb_upgrade.warnings(pair, series) if series else {}
     if test:
         return {
             "result": "nothing was changed",
             "waiting": waiting,
-            **({"needs major=True": series} if series else {}),
+            **({"needs major=True": series, **warned} if series else {}),
         }
     if not due:
         return {"result": "nothing was changed", "waiting": waiting, **hadb_upgrade.finish(pair)}
@@ -194,26 +222,25 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str,
     if series and not major:
         raise Refused(
             f"this is a major upgrade, {series}: the old server cannot open the data afterwards",
-            "add major=True",
+            _CONSENT,
         )
     pair.refuse_to_end(
         due, "`salt-run hadb.maintain {}`, patch and reboot it by hand; name the other node for upgrade=True"
     )
     if due[0] == pair.active:
         pair.refuse_unable(pair.passive)
-    done: dict[str, Any] = {"upgraded": waiting}
-    if series and pair.settings["backup"].get("directory"):
-        saved: dict[str, Any] = __salt__["hadb.backup"](pair.name)
-        if "retcode" in saved:
-            return saved
-        done["backup"] = saved["result"]
+    saved = _backup(pair) if series else {}
+    if "retcode" in saved:
+        return saved
+    done: dict[str, Any] = {"upgraded": waiting, **saved, **warned}
     if held:
         hadb_upgrade.carry_out(pair, held)
         return {"result": f"{held} stays in standby until `salt-run hadb.maintain {held} done=True`", **done}
     for node in due:
         if waiting[node]:
             hadb_upgrade.mark(pair, node, under_way=True)
-            done |= _empty(pair, node)
+            done |= pair.move(pair.other(node), "hadb.maintain") if node == pair.active else {}
+            pair.do("pacemaker.standby", node)
             hadb_upgrade.carry_out(pair, node)
         back = _take_back(pair, node, test=False)
         if "retcode" in back:
@@ -223,6 +250,7 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool) -> dict[str,
 
 def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
     """End a node's standby, and wait until it could take over. Raises HadbError with the reason when it cannot."""
+    hadb_upgrade.refuse_unfinished(pair, node)
     if test:
         return {"result": f"{node} would be brought online"}
     pair.do("pacemaker.online", node)

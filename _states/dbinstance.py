@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from hadb_core.database import db_content, db_datadir
+from hadb_core.database import db_content, db_datadir, db_paths
+from hadb_core.effects import server_paths
 from hadb_core.errors import HadbError, Invalid
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan, Step
@@ -49,7 +50,7 @@ def initialised(
 
     def plan() -> Plan:
         place = db_datadir.Place(**__salt__["dbinstance.place"](name, mount_point))
-        return db_datadir.plan(
+        steps = db_datadir.plan(
             place,
             datadir=name,
             mount_point=mount_point,
@@ -58,6 +59,11 @@ def initialised(
             test=__opts__["test"],
             args=args,
         )
+        if steps and (
+            found := db_paths.refusals_of_new(server_paths.configured(config), mount_point, flavour, {})
+        ):
+            raise Invalid(found)
+        return steps
 
     return converge(
         name,

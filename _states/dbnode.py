@@ -7,7 +7,9 @@ from __future__ import annotations
 from dataclasses import asdict, replace
 from typing import Any
 
-from hadb_core.database import db_apparmor, db_config, db_node
+from hadb_core import files as node_files
+from hadb_core.database import db_apparmor, db_config, db_directories, db_node, db_paths
+from hadb_core.effects import server_paths
 from hadb_core.errors import Invalid, NotReady
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan, Step
@@ -73,8 +75,66 @@ def units_masked(name: str, units: list[str] | None = None) -> dict[str, Any]:
     )
 
 
+def directories_present(
+    name: str,
+    user: str,
+    group: str,
+    datadir: str,
+    socket: str,
+    pid_file: str,
+    error_log: str,
+    settings: dict[str, Any],
+) -> dict[str, Any]:
+    """Ensure that the server has the directories and logs that it needs on the node's own disks, also after a reboot.
+
+    name
+        The volume's mount point, below which nothing is touched.
+    user, group
+        The server's account.
+    datadir, socket, pid_file, error_log, settings
+        As in ``hadb:database``.
+
+    **Safety**: owner and mode change only of a directory that is missing, or named for the server, as
+    ``/var/log/mysql`` is. In any other one hadb makes the log file and no more.
+
+    .. code-block:: yaml
+
+        /dbmnt:
+          dbnode.directories_present:
+            - user: mysql
+            - group: mysql
+            - datadir: /dbmnt/mysql
+            - socket: /run/mysqld/mysqld.sock
+            - pid_file: /run/mysqld/mysqld.pid
+            - error_log: /var/log/mysqld.log
+            - settings: {tmpdir: /var/tmp/mysql}
+    """
+    told = db_config.named(settings, datadir=datadir, socket=socket, pid_file=pid_file, log_error=error_log)
+    uses = db_directories.local(told, name)
+
+    def plan() -> Plan:
+        rules = node_files.read(db_directories.TMPFILES)
+        return db_directories.plan(uses, server_paths.entries(uses), user, group, rules)
+
+    return converge(
+        name,
+        plan=plan,
+        apply=server_paths.carry_out,
+        test=__opts__["test"],
+        done="The server has its directories",
+    )
+
+
 def apparmor_permits(
-    name: str, flavour: str, datadir: str, files: list[str], config: str, backups: str = "", tls: bool = False
+    name: str,
+    flavour: str,
+    datadir: str,
+    files: list[str],
+    config: str,
+    backups: str = "",
+    tls: bool = False,
+    settings: dict[str, Any] | None = None,
+    binary: str = "/usr/sbin/mysqld",
 ) -> dict[str, Any]:
     """Ensure that AppArmor lets the server use its data directory.
 
@@ -92,6 +152,8 @@ def apparmor_permits(
         The directory for backups, if there is one: MySQL writes them itself.
     tls
         The server has the certificate of ``hadb:database:tls``.
+    settings, binary
+        As in ``hadb:database``: for the paths in them, and to find the profile that confines the program.
 
     .. code-block:: yaml
 
@@ -102,10 +164,10 @@ def apparmor_permits(
             - files: [/run/mysqld/mysqld.sock]
             - config: /etc/hadb/my.cnf
     """
-    rules = db_apparmor.rules(datadir, files, config, backups, tls)
+    rules = db_apparmor.rules(datadir, files, config, backups, tls, db_config.named(settings or {}))
 
     def plan() -> Plan:
-        facts = __salt__["dbnode.apparmor_facts"](flavour)
+        facts = __salt__["dbnode.apparmor_facts"](flavour, binary)
         wanted = db_apparmor.override(flavour, rules, facts["profiles"], facts["local"])
         if wanted is None:
             return Plan(remarks=(f"Nothing confines {flavour} on this node.",))
@@ -129,6 +191,7 @@ def configured(
     bind_address: str,
     settings: dict[str, Any],
     binary: str = "/usr/sbin/mysqld",
+    mount_point: str = "",
 ) -> dict[str, Any]:
     """Ensure that the server's option file is as the pillar wants it, and that the server can start with it.
 
@@ -140,6 +203,8 @@ def configured(
         More of ``[mysqld]``. One that weakens durability fails the state.
     binary
         The server's program.
+    mount_point
+        Of the volume. A change that puts a part of the instance elsewhere fails the state.
 
     **Safety**: a running server is not restarted; it takes the file at its next start. A new file is
     first tried with the server of this node (see ``dbtrial``). One that it would not start with fails
@@ -160,7 +225,7 @@ def configured(
             - settings: {innodb_buffer_pool_size: 8G}
     """
     server = db_config.Server(
-        flavour, datadir, socket, pid_file, error_log, user, port, bind_address, settings
+        flavour, datadir, socket, pid_file, error_log, user, port, bind_address, settings, mount_point
     )
 
     def plan() -> Plan:
@@ -168,8 +233,17 @@ def configured(
             raise Invalid(found)
         text = db_config.render(server)
         steps = db_config.plan(name, __salt__["dbnode.read"](name), text)
+        # A node without an option file may join a pair that has such a part: the preflight asks both nodes.
+        if mount_point and (old := server_paths.configured(name)):
+            new = set(db_paths.misplaced(db_config.of_server(text), mount_point)) - set(db_paths.uses(old))
+            if found := [
+                db_paths.refusal(one, mount_point, db_config.keys(flavour, settings)) for one in sorted(new)
+            ]:
+                raise Invalid([*found, f"{name} was not changed."])
         try:
-            found = __salt__["dbtrial.faults"](text, flavour, binary, settings, start=bool(steps), path=name)
+            found = __salt__["dbtrial.faults"](
+                text, flavour, binary, settings, start=bool(steps), path=name, mount_point=mount_point
+            )
         except NotReady:
             return replace(
                 steps, remarks=(*steps.remarks, "No server is installed yet to check the settings.")

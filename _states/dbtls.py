@@ -34,6 +34,7 @@ def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) 
             - group: mysql
             - socket: /run/mysqld/mysqld.sock
     """
+    exposed: list[str] = []
 
     def plan() -> Plan:
         found = __salt__["dbtls.status"](hosts, socket)
@@ -54,8 +55,12 @@ def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) 
                     {"flavour": flavour, "socket": socket},
                 )
             )
+        if "exposed" in found:
+            exposed.append(
+                f"{found['exposed']} had a private key that every account could read: get a new key."
+            )
         # One that has expired where it is must not keep the node from other repairs.
-        return Plan(tuple(steps), tuple(found["faults"]))
+        return Plan(tuple(steps), (*found["faults"], *dict.fromkeys(exposed)))
 
     return converge(
         name,

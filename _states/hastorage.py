@@ -7,9 +7,17 @@ import socket
 
 import salt.utils.path
 
+from hadb_core import MANAGED
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan, Step
-from hadb_core.storage import lvm_config, lvm_site, multipath_config, reservation, storage_volume
+from hadb_core.storage import (
+    lvm_config,
+    lvm_site,
+    multipath_carried,
+    multipath_config,
+    reservation,
+    storage_volume,
+)
 
 __virtualname__ = "hastorage"
 
@@ -26,6 +34,8 @@ def __virtual__():
 def multipath_configured(name, luns, settings, cluster_name=""):
     """
     Ensure that exactly the shared LUNs have a multipath map, named by WWID, with errors in bounded time.
+
+    What a site's own multipath.conf says of its arrays goes on counting, in /etc/multipath/conf.d.
 
     Writes multipath.conf, keeps multipathd running and enabled, and waits for the maps. A LUN that this node does
     not see now is a remark, not a failure: the node may be the one whose storage is broken.
@@ -61,6 +71,9 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         __salt__["hastorage.check_multipath_conf"](_MULTIPATH_CONF, content)
         steps = _file_steps(_MULTIPATH_CONF, content, "write_multipath_conf",
                             initramfs=__salt__["hastorage.text"](_MULTIPATH_HOOK) is not None)
+        theirs = __salt__["hastorage.text"](_MULTIPATH_CONF) or ""
+        if not theirs.startswith(MANAGED) and (carried := multipath_carried.carried(theirs, shared)):
+            steps.insert(0, Step("carry_over", multipath_carried.PATH, None, carried, {"content": carried}))
         # On a blank node the package starts and enables it.
         if salt.utils.path.which("multipathd") and not (
             __salt__["hadb_unit.well"]("multipathd", running=True)
@@ -151,7 +164,7 @@ def _file_steps(path, content, do, *, initramfs):
     steps = []
     if have != content:
         # The distribution's own text says nothing; on a blank node it is not there yet.
-        ours = have if (have or "").startswith("# Managed by Salt (hadb)") else "not managed by hadb"
+        ours = have if (have or "").startswith(MANAGED) else "not managed by hadb"
         steps.append(Step(do, path, ours, content, {"path": path, "content": content}))
     images = __salt__["hastorage.outdated_initramfs"](path, changing=bool(steps)) if initramfs else []
     if images:

@@ -148,7 +148,7 @@ class Pair:
         foreseen = self._seen["takeover"]
         if node != foreseen["node"]:
             return
-        if reasons := foreseen["obstacles"] or self._unfit(node):
+        if reasons := foreseen["obstacles"] or [one for one in self._unfit(node) if not one.get("warning")]:
             raise Refused(
                 f"{node} cannot take over, so nothing was moved: "
                 + "; ".join(one["found"] for one in reasons),
@@ -157,8 +157,26 @@ class Pair:
 
     def _unfit(self, node: str) -> list[dict[str, Any]]:
         """Return what ``hadb.verify`` has against a node at this moment; the cluster knows it some seconds later."""
-        told = self.do("hadb.facts", ["unfit"], through=node).get("unfit", []) if node in self._facts else []
-        return [] if is_error(told) else [one for one in told if not one.get("warning")]
+        if node in self._facts and "unfit" not in self._facts[node]:
+            self._facts[node] = {
+                **self._facts[node],
+                "unfit": self.do("hadb.facts", ["unfit"], through=node).get("unfit", []),
+            }
+        told = self._facts.get(node, {}).get("unfit", [])
+        return [] if is_error(told) else list(told)
+
+    def newer_server(self, node: str) -> str:
+        """Return in words that a node has a later series of the server than the one that ran when this command began."""
+        told = self._seen["takeover"].get("findings", [])
+        # A move that is forced must not depend on one more answer.
+        with contextlib.suppress(HadbError):
+            told = [*self._unfit(node), *told]
+        return next((one["found"] for one in told if one.get("code") == "server-newer"), "")
+
+    def refuse_newer_server(self, node: str, instead: str) -> None:
+        """Raise Refused where the database could not come back from a node; ``instead`` is the way to consent."""
+        if found := self.newer_server(node):
+            raise Refused(f"nothing was moved: {found}", instead)
 
     def drain(self, test: bool = False) -> None:
         """Prepare the server for its stop. Raises HadbError while a long transaction runs."""

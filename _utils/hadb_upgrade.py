@@ -7,9 +7,9 @@ import re
 import time
 from collections.abc import Mapping
 
-from hadb_core.database import db_facts
-from hadb_core.errors import HadbError
-from hadb_pair import BOOTED, PAUSE, Pair, say
+from hadb_core.database import db_config, db_facts
+from hadb_core.errors import HadbError, Refused
+from hadb_pair import BOOTED, PAUSE, Pair, Silent, say
 
 REBOOT = "a reboot"
 # Every installation is written there.
@@ -18,14 +18,33 @@ _PACKAGES = "/var/lib/dpkg/status"
 _UNDER_WAY = "/etc/hadb/upgrading"
 _SERVER = re.compile(r"(mariadb|mysql|mysql-community)-server(-core)?(-[\d.]+)?")
 _BOOT = "/proc/sys/kernel/random/boot_id"
+_UNIT = "hadb-upgrade.service"
+_INSTALLED = 7200  # s for a whole release
+# systemd does all of it, up to the reboot: an update of Salt ends the job of the minion that has asked.
+_UPGRADE = (
+    "systemd-run",
+    f"--unit={_UNIT}",
+    "--no-block",
+    "--service-type=oneshot",
+    "--setenv=DEBIAN_FRONTEND=noninteractive",
+    # It would restart this very unit.
+    "--setenv=NEEDRESTART_SUSPEND=1",
+    # The daemons of one release of Pacemaker must not start the programs of another.
+    "--property=ExecStartPre=systemctl stop pacemaker corosync",
+    # An earlier run may have been cut off.
+    "--property=ExecStartPre=-dpkg --force-confold --force-confdef --configure --pending",
+    "--property=SuccessAction=reboot",
+    *("apt-get", "--quiet", "--yes", "--fix-broken", "dist-upgrade"),
+    *("--option=Dpkg::Options::=--force-confold", "--option=Dpkg::Options::=--force-confdef"),
+)
+# Since this series new tables get another collation.
+_OTHER_COLLATION = (11, 5)
 
 
 def waiting(pair: Pair, node: str) -> dict[str, str]:
     """Return what a node waits for: new versions by package, and :data:`REBOOT` where some were installed since it has started."""
     packages = dict(sorted(pair.do("pkg.list_upgrades", dist_upgrade=True, through=node).items()))
-    changed = pair.do("file.lstat", _PACKAGES, through=node)["st_mtime"]
-    since = pair.do("status.uptime", through=node)["since_t"]
-    return packages | ({REBOOT: ""} if changed > since else {})
+    return packages | ({REBOOT: ""} if _needs_reboot(pair, node) else {})
 
 
 def new_series(pair: Pair, offered: Mapping[str, Mapping[str, str]]) -> str:
@@ -34,7 +53,9 @@ def new_series(pair: Pair, offered: Mapping[str, Mapping[str, str]]) -> str:
     offered
         What :func:`waiting` says, by node.
     """
-    installed = [pair.do("dbinstance.versions", through=node).get("server", "") for node in pair.members]
+    # A node whose upgrade was cut off is no member.
+    nodes = sorted({*pair.members, *offered})
+    installed = [pair.do("dbinstance.versions", through=node).get("server", "") for node in nodes]
     coming = [
         version for some in offered.values() for name, version in some.items() if _SERVER.fullmatch(name)
     ]
@@ -42,6 +63,19 @@ def new_series(pair: Pair, offered: Mapping[str, Mapping[str, str]]) -> str:
     old = db_facts.series(running.get("version", "")) or min(map(db_facts.series, installed))
     new = max(map(db_facts.series, installed + coming))
     return "from {}.{} to {}.{}".format(*old, *new) if old and new > old else ""
+
+
+def warnings(pair: Pair, series: str) -> dict[str, str]:
+    """Return what the pillar should say before an upgrade; ``series`` as :func:`new_series` has it."""
+    old, new = (tuple(map(int, one.split("."))) for one in re.findall(r"\d+\.\d+", series))
+    database = pair.settings["database"]
+    is_set = "character_set_collations" in db_config.named(database["settings"])
+    if is_set or database["flavour"] != "mariadb" or not old < _OTHER_COLLATION <= new:
+        return {}
+    return {
+        "collation": "new tables will get another one than the old ones, and `nova-manage db sync` then fails: "
+        "write `loose-character-set-collations: utf8mb3=utf8mb3_general_ci` under hadb:database:settings"
+    }
 
 
 def finish(pair: Pair) -> dict[str, str]:
@@ -62,27 +96,60 @@ def is_under_way(pair: Pair, node: str) -> bool:
     return bool(pair.do("file.file_exists", _UNDER_WAY, through=node))
 
 
+def refuse_unfinished(pair: Pair, node: str) -> None:
+    """Raise Refused where a node's packages are still being installed, are half installed, or wait for their reboot."""
+    again = f"`salt-run hadb.maintain {node} upgrade=True` finishes that"
+    try:
+        is_broken = pair.do("hadb.half_installed", through=node)
+    except Silent:
+        # It may just boot, and the cluster tells whether it could take over.
+        return
+    if is_broken:
+        raise Refused(f"{node} has packages that are half installed", again)
+    if is_under_way(pair, node) and (_state(pair, node) != "inactive" or _needs_reboot(pair, node)):
+        raise Refused(f"the upgrade of {node} has not ended with a reboot", again)
+
+
 def carry_out(pair: Pair, node: str) -> None:
     """Upgrade a node that was emptied, reboot it, and wait until its minion answers."""
-    say(f"{node} gets its new packages ...")
+    say(f"{node} gets its new packages, and reboots ...")
     try:
-        pair.do("pkg.upgrade", dist_upgrade=True, through=node)
-        _reboot(pair, node)
+        before = pair.do("file.read", _BOOT, through=node)
+        # One that an interrupted command has left at work is waited for.
+        if (state := _state(pair, node)) == "failed":
+            _run(pair, node, "systemctl", "reset-failed", _UNIT)
+        if state != "activating":
+            _run(pair, node, *_UPGRADE)
+        if failure := _wait_for_boot(pair, node, before):
+            raise HadbError(failure)
     except HadbError as error:
-        back = f"`salt-run hadb.maintain {node} done=True` brings it online"
-        raise HadbError(f"{error}. {node} is in standby: {back}") from None
+        again = f"repair that, then `salt-run hadb.maintain {node} upgrade=True` goes on"
+        raise HadbError(f"{error}. {node} is in standby: {again}") from None
 
 
-def _reboot(pair: Pair, node: str) -> None:
-    before = pair.do("file.read", _BOOT, through=node)
-    say(f"{node} reboots ...")
-    # It may be gone before it can answer.
-    with contextlib.suppress(HadbError):
-        pair.do("system.reboot", through=node)
-    deadline = time.monotonic() + BOOTED
+def _wait_for_boot(pair: Pair, node: str, before: str) -> str:
+    """Return why a node has not booted anew, ``""`` when it has."""
+    deadline = time.monotonic() + _INSTALLED + BOOTED
     while time.monotonic() < deadline:
+        # The minion is away while it is updated, and while its node boots.
         with contextlib.suppress(HadbError):
             if pair.do("file.read", _BOOT, through=node) != before:
-                return
+                return ""
+            if _state(pair, node) == "failed":
+                said = _run(pair, node, "journalctl", f"--unit={_UNIT}", "--lines=12", "--output=cat")
+                return f"the upgrade of {node} has failed, see `journalctl -u {_UNIT}` there:\n{said}"
         time.sleep(PAUSE)
-    raise HadbError(f"{node} has not come back from its reboot")
+    return f"{node} has not come back from its upgrade"
+
+
+def _needs_reboot(pair: Pair, node: str) -> bool:
+    changed = pair.do("file.lstat", _PACKAGES, through=node)["st_mtime"]
+    return bool(changed > pair.do("status.uptime", through=node)["since_t"])
+
+
+def _state(pair: Pair, node: str) -> str:
+    return _run(pair, node, "systemctl", "show", "--property=ActiveState", "--value", _UNIT)
+
+
+def _run(pair: Pair, node: str, *argv: str) -> str:
+    return str(pair.do("cmd.run", list(argv), python_shell=False, through=node)).strip()

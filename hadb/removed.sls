@@ -54,7 +54,7 @@ hadb leaves {{ unit }} to its package:
 {% for path in (
     "/usr/sbin/policy-rc.d", "/etc/needrestart/conf.d/hadb.conf", "/usr/sbin/hadb-status", "/usr/sbin/fence_hadb", "/usr/sbin/fence_hadb_reservation", "/usr/lib/hadb", "/usr/lib/ocf/resource.d/hadb",
     "/etc/hadb", "/etc/corosync/corosync.conf", "/etc/corosync/authkey", "/var/lib/corosync/ringid_1", "/var/lib/corosync/ringid_2", "/run/corosync-ringid", "/etc/corosync/qdevice/net/nssdb",
-    "/etc/network/interfaces.d/hadb-heartbeat", "/etc/systemd/system/sbd.service.d/hadb.conf", "/etc/udev/rules.d/90-hadb-softdog.rules",
+    "/etc/network/interfaces.d/hadb-heartbeat", "/etc/netplan/90-hadb-heartbeat.yaml", "/etc/systemd/system/sbd.service.d/hadb.conf", "/etc/udev/rules.d/90-hadb-softdog.rules",
     "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",
@@ -62,6 +62,11 @@ hadb leaves {{ unit }} to its package:
     "/etc/systemd/system/hadb-log.service", "/etc/systemd/system/hadb-monitor.service", "/etc/systemd/logind.conf.d/hadb.conf", "/var/lib/hadb", "/run/hadb",
     "/var/lib/prometheus/node-exporter/hadb.prom", "/var/lib/prometheus/node-exporter/hadb-monitor.prom",
     "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}
+hadb leaves no {{ path }}:
+  file.absent:
+    - name: {{ path }}
+{% endfor %}
+{% for path in salt["file.find"]("/etc/systemd/network", name="05-hadb-heartbeat-*") %}
 hadb leaves no {{ path }}:
   file.absent:
     - name: {{ path }}

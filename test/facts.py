@@ -33,6 +33,13 @@ def system(node: str, **other: Any) -> dict[str, Any]:
         "ids": {"user": dict(free), "group": dict(free)},
         "cables": [],
         "firewall": {},
+        "unread_firewall": "",
+        "peer_port": "",
+        "os": ["Debian", "13"],
+        "has_own_packages": False,
+        "placeholders": [],
+        "paths": [],
+        "digests": {},
     } | other
 
 

@@ -10,3 +10,5 @@ imports Salt.
 VERSION = "1.1.0.dev0"
 # What the resource agents remember between two actions; agent.sh has the same path.
 AGENT_STATE = "/run/hadb/agents"
+# How each file begins that hadb writes in the place of a package's.
+MANAGED = "# Managed by Salt (hadb"

@@ -6,6 +6,7 @@ Whoever reads the file sees the old or the new one, whole: also after a power cu
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import shutil
 import tempfile
@@ -68,6 +69,19 @@ def replace(
         Path(draft).unlink(missing_ok=True)
         raise
     sync(place.parent)
+
+
+def keep(path: str | Path, ours: str) -> None:
+    """Copy a file that is about to be replaced to ``PATH.before-hadb``, unless it has the words that mark it as ``ours``.
+
+    An earlier copy with another text stays, and this one gets a number.
+    """
+    found = read(path)
+    if not found or ours.strip() in found:
+        return
+    names = (f"{path}.before-hadb{f'.{number}' if number else ''}" for number in itertools.count())
+    copy = next(name for name in names if read(name) in (None, found))
+    replace(copy, Path(path).read_bytes(), mode=Path(path).stat().st_mode & 0o777)
 
 
 def end(path: str | Path, size: int) -> str:

@@ -26,6 +26,7 @@ _WARNINGS = {
     *("monitor-stopped", "rule-missing", "pinned", "quorum-device", "server-newer", "time-zone"),
     *("sbd-stopped", "one-fencing-level", "bmc-password-changing", "bmc-address"),
     *("link-down", "corosync-restart-due", "cib-unsaved", "check-failed"),
+    *("off-volume", "file-differs", "directory-taken", "collation"),
     # Storage.
     *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
     # Backups.

@@ -18,7 +18,7 @@ GOOD, DEGRADED, BAD = "good", "degraded", "bad"
 # The settings of hadb-monitor.service and hadb-log.service.
 OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
 OF_COROSYNC = "/etc/corosync/corosync.conf"
-MEASURED = ("storage-stalled", "network-lost", "network-unsteady")
+MEASURED = ("storage-stalled", "network-lost", "network-unsteady", "key-differs")
 """What keeps a node from taking over, and takes the monitor's watching over time to find."""
 NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
 TOLD = 7

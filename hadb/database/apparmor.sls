@@ -1,4 +1,4 @@
-# AppArmor lets the server use its data directory. Debian's MariaDB is not confined: nothing to do, and said.
+# AppArmor lets the server use its files. Where no profile confines it there is nothing to do, and that is said.
 # Scope: node. Safe to run again; a profile is loaded again only when its rules changed.
 {% from "hadb/map.jinja" import hadb with context %}
 include:
@@ -10,6 +10,8 @@ hadb database may use its files:
     - datadir: {{ hadb.database.datadir | json }}
     - files: {{ [hadb.database.socket, hadb.database.pid_file, hadb.database.error_log] | json }}
     - config: {{ hadb.database.config_file | json }}
+    - settings: {{ hadb.database.settings | json }}
+    - binary: {{ hadb.database.binary | json }}
 {% if hadb.database.tls is defined %}
     - tls: True
 {% endif %}

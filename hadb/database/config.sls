@@ -21,6 +21,7 @@ hadb database is configured:
     - bind_address: {{ database.bind_address | json }}
     - settings: {{ database.settings | json }}
     - binary: {{ database.binary | json }}
+    - mount_point: {{ hadb.storage.filesystem.mount_point | json }}
     - require:
       - sls: hadb.package
 {% if database.tls is defined %}

@@ -29,7 +29,7 @@ ENVIRONMENT = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"
 _ENTER = """
 mount -t proc proc "$0/proc" && mount --bind /dev "$0/dev" && mount --bind "$1/run" "$0/run" &&
 mount --bind "$1/dbmnt" "$0/dbmnt" && mount --bind "$1/etc" "$0/etc/hadb" && mount --bind "$1/log" "$0/var/log/mysql" &&
-mount --bind "$1/tmp" "$0/tmp" &&
+mount --bind "$1/tmp" "$0/tmp" && mount --bind "$1/tmpfiles" "$0/etc/tmpfiles.d" &&
 mkdir -p "$0/var/lib/hadb" && mount --bind "$1/lib" "$0/var/lib/hadb" && mount --bind "$2" "$0/mnt" || exit 99
 root=$0; shift 2; exec chroot "$root" "$@"
 """
@@ -77,7 +77,7 @@ class Node:
     def __post_init__(self) -> None:
         self.root = chroot(self.suite)
         self.flavour = SERVERS[self.suite]
-        for name in ("run/mysqld", "dbmnt", "etc", "log", "lib", "tmp"):
+        for name in ("run/mysqld", "dbmnt", "etc", "log", "lib", "tmp", "tmpfiles"):
             (self.work / name).mkdir(parents=True)
         # Its own: a server that starts removes the temporary tables of all others from there.
         (self.work / "tmp").chmod(0o1777)

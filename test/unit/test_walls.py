@@ -21,7 +21,7 @@ DOORS = {
     "adoption": {"pacemaker", "storage", "database", "corosync"},
     "past": set(),
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
-    "orch": {"pillar", "pacemaker", "storage"},
+    "orch": {"pillar", "pacemaker", "storage", "database"},
 }
 
 ACTING = {"effects", "backup", "status", "monitor", "port"}

@@ -10,7 +10,9 @@ KEPT, CHANGED, REFUSED = "kept", "changed", "refused"
 # Beside these in the answer of the node that has the volume mounted: its mount point.
 HAS_VOLUME = "mounted"
 AT_ONCE = "at once"
-_SECRET = re.compile(r"(?:passw(?:or)?d|secret|community|hexadecimal_kg|sst_auth|totem\.key)$", re.IGNORECASE)
+_SECRET = re.compile(
+    r"(?:passw(?:or)?d|secret|community|hexadecimal_kg|sst_auth|filekey|totem\.key)$", re.IGNORECASE
+)
 
 
 class Item(NamedTuple):
@@ -65,7 +67,7 @@ def joined(nodes: Mapping[str, Mapping[str, list[str]]]) -> dict[str, list[str]]
 
 def shown(name: str, value: str | None) -> str | None:
     """Return a setting's value as it may be shown."""
-    return "(hidden)" if value and is_secret(name) else value
+    return "(hidden)" if value and is_secret(name) and not value.startswith("FILE:") else value
 
 
 def _said(value: str | None) -> str:

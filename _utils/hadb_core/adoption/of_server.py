@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from hadb_core.adoption.items import Item, changed, kept, refused
-from hadb_core.database import db_config, db_content, db_pending, db_settings, db_trial
+from hadb_core.database import db_config, db_content, db_paths, db_pending, db_settings, db_trial
 
 _NEXT_START = "at the server's next start"
 # Another value, and the server could not open its data, or hadb not find the one that runs.
@@ -54,6 +54,14 @@ def settings(living: Mapping[str, Any], config: str, tried: Mapping[str, str]) -
             yield kept(f"server {name}", said)
         else:
             yield changed(f"server {name}", said, written.get(name), _NEXT_START)
+
+
+def paths(living: Mapping[str, Any], mount_point: str) -> Iterator[Item]:
+    """Yield the parts of the instance that are not on the volume."""
+    told = db_config.named(living["options"]) | {"datadir": living["variables"]["datadir"]}
+    for one in db_paths.misplaced(told, mount_point):
+        way_on = f"a failover would leave it behind; move it below {mount_point} first, see {db_paths.HOWTO}"
+        yield refused(f"server {one.option}", one.path, way_on)
 
 
 def temporary_files(variables: Mapping[str, str], config: str, mounts: str) -> Iterator[Item]:

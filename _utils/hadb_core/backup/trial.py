@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.backup import manifest
-from hadb_core.database import db_config, db_server, db_sql, db_trial
+from hadb_core.database import db_config, db_paths, db_server, db_sql, db_trial
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed
 from hadb_core.process import RunAll, run
@@ -150,7 +150,13 @@ def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Seq
         *options,
     ]
     settings = files.read(config) or ""
-    for name in filter(_LEFT_OUT.fullmatch, db_config.of_server(settings)):
+    told = db_config.of_server(settings)
+    # It must not write where the live server does. The sizes of its data files and its keys it needs.
+    written = (
+        one.option for one in db_paths.uses(told) if one.role != db_paths.READ and "/" in told[one.option]
+    )
+    needed = ("innodb_data_file_path", "keyring_file_data", "keyring_encrypted_file_data")
+    for name in {*filter(_LEFT_OUT.fullmatch, told), *written}.difference(needed):
         settings = db_trial.without(settings, name)
     Path(directory).mkdir(mode=0o700, exist_ok=True)
     files.replace(f"{directory}/my.cnf", settings)

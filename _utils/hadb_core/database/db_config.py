@@ -5,12 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from pathlib import PurePosixPath
 from typing import Any
 
-from hadb_core.database import db_settings
+from hadb_core.database import db_paths, db_settings
 from hadb_core.plan import Plan, Step
 
 HEADER = "# Managed by hadb. Settings come from the pillar, hadb:database:settings.\n"
+
+# Before each directory on the volume that ocf:hadb:server makes where it is missing.
+NEEDS = "# directory: "
 
 FILES_PER_CONNECTION = 5  # MariaDB wants max_connections * 5 files (mysqld.cc), MySQL less
 LEAST_FILES = 32768
@@ -32,12 +36,15 @@ class Server:
     port: int = 3306
     bind_address: str = "0.0.0.0"
     settings: Mapping[str, Any] = field(default_factory=dict)
+    mount_point: str = ""
 
 
-def of_pillar(database: Mapping[str, Any]) -> Server:
+def of_pillar(database: Mapping[str, Any], mount_point: str = "") -> Server:
     """Return the server of ``hadb:database``."""
     same = ("flavour", "datadir", "socket", "pid_file", "error_log", "port", "bind_address", "settings")
-    return Server(**{key: database[key] for key in same}, user=database["user"]["name"])
+    return Server(
+        **{key: database[key] for key in same}, user=database["user"]["name"], mount_point=mount_point
+    )
 
 
 def options(words: Iterable[str]) -> dict[str, Any]:
@@ -64,7 +71,49 @@ def render(server: Server) -> str:
         lines += (
             [name] if value is None else [f"{name} = {_written(one)}".rstrip() for one in value.split("\n")]
         )
-    return "\n".join(lines) + "\n"
+    needed = db_paths.on_volume(of_server("\n".join(lines)), server.mount_point)
+    return "\n".join([*lines, *(f"{NEEDS}{directory}" for directory in needed)]) + "\n"
+
+
+def needs(text: str) -> list[str]:
+    """Return the directories on the volume that an option file of :func:`render` needs."""
+    return [line.removeprefix(NEEDS) for line in text.splitlines() if line.startswith(NEEDS)]
+
+
+def for_draft(text: str, draft: str) -> str:
+    """Return an option file for making an instance in another directory than its own, which is not there yet.
+
+    What lies in the data directory moves along. Scratch and logs are left out there: MySQL wants it empty.
+    """
+    settings = of_server(text)
+    datadir = settings.get("datadir", draft)
+    inside = [one for one in db_paths.uses(settings) if one.option != "datadir" and one.is_in(datadir)]
+    if draft == datadir or not any("/" in settings[one.option] or one.is_directory for one in inside):
+        return text
+    idle = {one.option for one in inside if one.role in (db_paths.SCRATCH, db_paths.LOG)}
+    own = re.compile(rf"(?<![^ \"';:]){re.escape(datadir)}(?=[/:;\"']|$)")
+    lines = [
+        own.sub(lambda _: draft, line)
+        for line in text.splitlines()
+        if line.partition(" =")[0].removeprefix("loose_") not in idle and not line.startswith(NEEDS)
+    ]
+    # Those beside the data directory are on the volume too, or the pillar would have been refused.
+    parts = (
+        one.directory for one in db_paths.uses(of_server("\n".join(lines))) if one.role == db_paths.INSTANCE
+    )
+    beside = (one for one in needs(text) if not PurePosixPath(one).is_relative_to(datadir))
+    return "".join(f"{line}\n" for line in (*lines, *(NEEDS + one for one in sorted({*parts, *beside}))))
+
+
+def of_document(document: Mapping[str, Any]) -> str:
+    """Return the option file of a whole document."""
+    return render(of_pillar(document["database"], document["storage"]["filesystem"]["mount_point"]))
+
+
+def named(settings: Mapping[str, Any], **own: str) -> dict[str, str]:
+    """Return the pillar's settings and some of hadb's ``own`` as :func:`of_server` would."""
+    read = (db_settings.canonical(str(key), value) for key, value in settings.items())
+    return {**own, **{name: value_of(_written(said or "")) for name, said in read}}
 
 
 def effective(server: Server) -> dict[str, str | None]:

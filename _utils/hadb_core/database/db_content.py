@@ -140,7 +140,7 @@ def plan(facts: Mapping[str, Any], target: Wanted, where: Mapping[str, Any]) -> 
 
 
 def password_steps(keys: Mapping[str, str], found: Mapping[str, Any], where: Mapping[str, Any]) -> list[Step]:
-    """Return the steps that give the accounts that are ``found`` their passwords; ``keys`` has each one's pillar key."""
+    """Return the steps that give existing accounts their passwords; ``keys`` has each one's pillar key."""
     steps = []
     for who in sorted(keys.keys() & found.keys()):
         name, _, host = who.rpartition("@")
@@ -218,11 +218,11 @@ def _remarks(facts: Mapping[str, Any], target: Wanted) -> list[str]:
             remarks.append(
                 f"Account {who} is not in the pillar, and can still log in. If nobody needs it: {drop}"
             )
-    return remarks + _collations(facts)
+    return remarks + collations(facts)
 
 
-def _collations(facts: Mapping[str, Any]) -> list[str]:
-    """Nova's migrations link new tables to old ones, which MariaDB refuses where their collations differ."""
+def collations(facts: Mapping[str, Any]) -> list[str]:
+    """Return that new tables get another collation than Nova's old ones, which its migrations link them to."""
     new = dict(pair.split("=", 1) for pair in facts.get("new_tables", "").split(",") if "=" in pair)
     now = new.get("utf8mb3", "utf8mb3_general_ci")
     if now == "utf8mb3_general_ci" or not facts.get("general"):

@@ -83,7 +83,8 @@ def mounted(mountinfo: str, mount_point: str) -> bool:
 def flavour_in(place: Place) -> str:
     """Return the flavour of the instance there, ``""`` if there is none."""
     for flavour, sign in SIGNS.items():
-        if sign in place.signs and "ibdata1" in (place.entries or ()):
+        # Not by ibdata1, which may have another name and place.
+        if sign in place.signs:
             return flavour
     return ""
 

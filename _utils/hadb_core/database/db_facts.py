@@ -27,7 +27,7 @@ _DATABASES = """SELECT JSON_OBJECT('kind', 'database', 'name', SCHEMA_NAME,
 # are, which takes seconds with 20,000 of them and empties its cache.
 _OF_NOVA = ("instances", "cell_mappings")
 # MariaDB 11.5 and newer give tables another collation than older ones did, whatever the server's own is.
-_COLLATIONS: Mapping[str, str] = {
+COLLATIONS: Mapping[str, str] = {
     "mariadb": """SELECT JSON_OBJECT('kind', 'new tables', 'value', VARIABLE_VALUE) FROM information_schema.GLOBAL_VARIABLES
  WHERE VARIABLE_NAME = 'CHARACTER_SET_COLLATIONS';
 """
@@ -140,7 +140,7 @@ def content_sql(flavour: str, columns: Sequence[Mapping[str, Any]]) -> str:
     """Return the query for databases, accounts and grants, given the rows of :data:`COLUMNS`."""
     return (
         _DATABASES
-        + _COLLATIONS[flavour]
+        + COLLATIONS[flavour]
         + _ACCOUNTS[flavour]
         + _RIGHTS
         + _grants("db", "Db", columns)

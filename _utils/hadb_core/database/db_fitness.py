@@ -43,22 +43,33 @@ def other_release(installed: str, running: str) -> Iterator[Finding]:
     elif old > new:
         yield finding(
             "server-newer",
-            f"the database server is {names[0]}, the running one {names[1]}: a failover changes the data for good",
-            "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
+            f"the standby's server is {names[0]}, the running one {names[1]}, so a failover has no way back",
+            "finish the upgrade, see docs/howto/upgrade-debian.md; `salt-run hadb.switchover major=True` moves the data",
         )
 
 
-def confined(database: Mapping[str, Any], backups: str, facts: Mapping[str, Any]) -> Iterator[Finding]:
-    """Yield that AppArmor lacks hadb's rules; ``facts`` as of :func:`hadb_core.effects.places.apparmor`."""
+def confined(
+    database: Mapping[str, Any],
+    backups: str,
+    facts: Mapping[str, Any],
+    settings: Mapping[str, str] | None = None,
+) -> Iterator[Finding]:
+    """Yield that AppArmor lacks hadb's rules.
+
+    facts, settings
+        As of :func:`hadb_core.effects.places.apparmor`, and those of ``[mysqld]``.
+    """
     places = [database["socket"], database["pid_file"], database["error_log"]]
     rules = db_apparmor.rules(
-        database["datadir"], places, database["config_file"], backups, "tls" in database
+        database["datadir"], places, database["config_file"], backups, "tls" in database, settings
     )
-    wanted = db_apparmor.override(database["flavour"], rules, facts["profiles"], facts["local"])
-    if facts["enabled"] and wanted and wanted.text != facts["local"]:
+    # Rules for a setting that is gone do no harm.
+    lacking = [rule for rule in rules if rule not in facts["local"].splitlines()]
+    if facts["enabled"] and facts["profiles"] and lacking:
+        path = lacking[0].strip().rpartition(" ")[0].strip('"').rstrip("/*")
         yield finding(
             "apparmor",
-            f"AppArmor does not let the server use {database['datadir']}",
+            f"AppArmor does not let the server use {path}",
             "run `state.apply hadb.database.apparmor` on this node",
         )
 

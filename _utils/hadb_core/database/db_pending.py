@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Collection, Mapping
 
@@ -83,7 +84,7 @@ def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> boo
     if name == "open_files_limit":  # a server that needs more takes more
         return int(found) >= int(wanted)
     if name == "log_bin":  # a name of files switches it on
-        return (wanted == "off") == (found == "off")
+        return (wanted == "off") == (found == "off") and not _is_renamed(wanted, in_force)
     if name == "innodb_buffer_pool_size":  # the server takes whole chunks
         whole = int(in_force.get("innodb_buffer_pool_chunk_size") or 0) or _MEBIBYTE
         return (
@@ -94,3 +95,12 @@ def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> boo
     if "," in wanted:  # the server sorts a list
         return set(wanted.split(",")) == set(found.split(","))
     return wanted == found
+
+
+def _is_renamed(binlog: str, in_force: Mapping[str, str]) -> bool:
+    """Return whether the server writes its binlogs under another name; it puts numbers in the place of a suffix."""
+    used = in_force.get("log_bin_basename", "").lower()
+    if not used or binlog in ("", "on", "off"):
+        return False
+    wanted = posixpath.normpath(posixpath.join(in_force["datadir"].lower(), binlog))
+    return posixpath.normpath(used) not in (wanted, posixpath.splitext(wanted)[0])

@@ -11,6 +11,8 @@ import ssl
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from hadb_core.database import pem
+
 WHERE = "hadb:database:tls"
 DIRECTORY = "/etc/hadb/tls"
 # Key and certificate are one file, so that a renewal replaces both or neither.
@@ -19,7 +21,9 @@ SETTINGS = {"ssl_cert": IDENTITY, "ssl_key": IDENTITY, "ssl_ca": CA}
 RELOAD = {"mariadb": "FLUSH LOCAL SSL;\n", "mysql": "ALTER INSTANCE RELOAD TLS;\n"}
 
 # X509_V_ERR_* of OpenSSL's x509_vfy.h
-_NOT_YET_VALID, _EXPIRED, _OTHER_NAME, _OTHER_ADDRESS = 9, 10, 62, 64
+_NO_ROOT, _NOT_YET_VALID, _EXPIRED, _OTHER_NAME, _OTHER_ADDRESS = 2, 9, 10, 62, 64
+_NO_CERTIFICATE = "holds no certificate; give it as PEM, from -----BEGIN CERTIFICATE----- on"
+_NO_KEY = "holds no private key; give it as PEM, from -----BEGIN PRIVATE KEY----- on"
 _ROUNDS = 5  # a handshake takes two or three
 
 
@@ -32,8 +36,11 @@ class Material(NamedTuple):
 
     @property
     def files(self) -> dict[str, str]:
-        """What each of hadb's files has to hold."""
-        return {CA: f"{self.ca.strip()}\n", IDENTITY: f"{self.key.strip()}\n{self.certificate.strip()}\n"}
+        """What each of hadb's files has to hold. Each part may have the others too, and everybody can read the CA."""
+        return {
+            CA: "".join([*pem.certificates(self.ca), *pem.revocations(self.ca)]),
+            IDENTITY: "".join([*pem.keys(self.key)[:1], *pem.certificates(self.certificate)]),
+        }
 
 
 def names(document: Mapping[str, Any]) -> list[str]:
@@ -53,7 +60,7 @@ def faults(material: Material, wanted: Sequence[str]) -> list[str]:
         try:
             _shake_hands(client, server, name)
         except ssl.SSLCertVerificationError as error:
-            found.append(_refusal(error, name, material.certificate))
+            found.append(_refusal(error, name, material))
         except ssl.SSLError as error:
             found.append(
                 f"{WHERE}:certificate: OpenSSL cannot serve with it ({error.reason}); get another one"
@@ -63,20 +70,23 @@ def faults(material: Material, wanted: Sequence[str]) -> list[str]:
 
 def _trust(client: ssl.SSLContext, ca: str) -> Iterator[str]:
     try:
-        client.load_verify_locations(cadata=_ascii(ca))
-    except (ssl.SSLError, ValueError):
-        yield f"{WHERE}:ca: holds no certificate; give it as PEM, from -----BEGIN CERTIFICATE----- on"
+        client.load_verify_locations(cadata="".join(pem.certificates(ca)))
+    except (ssl.SSLError, ValueError, TypeError):
+        yield f"{WHERE}:ca: {pem.conversion(ca) or _NO_CERTIFICATE}"
 
 
 def _present(server: ssl.SSLContext, material: Material) -> Iterator[str]:
-    if "PRIVATE KEY-----" not in material.key:
-        yield f"{WHERE}:key: holds no private key; give it as PEM, from -----BEGIN PRIVATE KEY----- on"
-    elif "ENCRYPTED" in material.key:
+    has_certificate, keys = bool(pem.certificates(material.certificate)), pem.keys(material.key)
+    if not has_certificate:
+        yield f"{WHERE}:certificate: {pem.conversion(material.certificate) or _NO_CERTIFICATE}"
+    if not keys:
+        yield f"{WHERE}:key: {pem.conversion(material.key, of_key=True) or _NO_KEY}"
+    elif "ENCRYPTED" in keys[0]:
         yield (
             f"{WHERE}:key: has a passphrase, which nobody types at a failover; "
             "`openssl pkey -in OLD -out NEW` takes it off"
         )
-    else:
+    elif has_certificate:
         try:
             with _in_memory(material.files[IDENTITY]) as path:
                 server.load_cert_chain(path)
@@ -101,14 +111,19 @@ def _shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> N
             end.do_handshake()
 
 
-def _refusal(error: ssl.SSLCertVerificationError, name: str, certificate: str) -> str:
+def _refusal(error: ssl.SSLCertVerificationError, name: str, material: Material) -> str:
     where = f"{WHERE}:certificate"
     if error.verify_code in (_OTHER_NAME, _OTHER_ADDRESS):
-        has = ", ".join(_alternatives(certificate))
+        has = ", ".join(_alternatives(pem.certificates(material.certificate)[0]))
         instead = f", or write the names by which clients connect: `names: [{has}]`" if has else ""
         return f"{where}: is not valid for {name}; get one that has this subjectAltName{instead}"
     if error.verify_code in (_NOT_YET_VALID, _EXPIRED):
         return f"{where}: {error.verify_message}, or one above it; renew it, or correct this node's clock"
+    if error.verify_code == _NO_ROOT:
+        roots = " or ".join(_absent_issuers(pem.certificates(material.ca)))
+        return (
+            f"{WHERE}:ca: has an intermediate authority, and clients need its root too; add that of {roots}"
+        )
     return (
         f"{where}: is not trusted by {WHERE}:ca ({error.verify_message}); "
         "add the intermediate certificates, or correct the CA"
@@ -127,9 +142,13 @@ def _alternatives(certificate: str) -> list[str]:
     ]
 
 
-def _ascii(text: str) -> str:
-    """Return PEM without what is not ASCII, as names in the comments of a bundle may be."""
-    return text.encode("ascii", "ignore").decode()
+def _absent_issuers(certificates: Sequence[str]) -> list[str]:
+    from cryptography import x509
+
+    read = [x509.load_pem_x509_certificate(one.encode()) for one in certificates]
+    return sorted(
+        name.rfc4514_string() for name in {one.issuer for one in read} - {one.subject for one in read}
+    )
 
 
 @contextlib.contextmanager

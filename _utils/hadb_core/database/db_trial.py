@@ -6,11 +6,10 @@ there is no network, and memory is small, so that a server that runs on the node
 
 from __future__ import annotations
 
-import posixpath
 import re
 from collections.abc import Iterator, Mapping
 
-from hadb_core.database import db_config, db_settings
+from hadb_core.database import db_config, db_paths, db_settings
 
 NAME = "hadb-trial"  # of the process
 NO_ZONES = "no running database was found that has this time zone; write an offset such as '+01:00'"
@@ -21,8 +20,8 @@ NEEDED: Mapping[str, int] = {
     "mysql": 192,
 }  # MiB of room: 35 and 110 are written, with pages of 16 KiB
 
-# Files that a server only reads, or a directory that has to be there.
-_READ = re.compile(r"ssl_\w+|plugin_dir|basedir|character_sets_dir|lc_messages_dir|secure_file_priv")
+# What needs the keys of encryption at rest.
+_ENCRYPTION = re.compile(r"file_key_management\w*|(innodb_|aria_)?encrypt_\w+")
 # Where the server keeps things, how it listens, and what would speak to other machines.
 _LEFT_OUT = re.compile(
     r"datadir|socket|pid_file|log_error|port|bind_address|init_file|wsrep_\w+|default_time_zone"
@@ -84,9 +83,19 @@ def text(config: str, directory: str, absent: str = "") -> str:
         f"socket = {directory}/socket",
         f"pid_file = {directory}/pid",
     ]
+    uses = db_paths.uses(db_config.of_server(config))
+    unread = {one.option for one in uses if one.role == db_paths.READ and one.is_in(absent)}
+    written = {one.option for one in uses if one.role != db_paths.READ}
+    lacks_keys = any(map(_ENCRYPTION.fullmatch, unread))
     for line, name, value in _lines(config):
-        written = value.startswith("/") and not (_READ.fullmatch(name) and not _below(value, absent))
-        if not _LEFT_OUT.fullmatch(name) and not written:
+        # A plain name is one in the trial's own data directory.
+        is_elsewhere = name in written and ("/" in value or name in db_paths.DIRECTORIES)
+        if not (
+            _LEFT_OUT.fullmatch(name)
+            or is_elsewhere
+            or name in unread
+            or (lacks_keys and _ENCRYPTION.fullmatch(name))
+        ):
             lines.append(line)
     return "\n".join(lines) + "\n"
 
@@ -111,25 +120,6 @@ def variables(dumped: str) -> dict[str, str]:
     """Return what :func:`dump` has written."""
     rows = (line.split("\t") for line in dumped.splitlines())
     return {name: bytes.fromhex(value).decode("utf-8", "replace") for name, value in rows}
-
-
-def places(config: str, absent: str = "") -> dict[str, str]:
-    """Return the directories that the server has to write to, by the setting that names them.
-
-    absent
-        As in :func:`text`.
-    """
-    found = {}
-    for name, value in db_config.of_server(config).items():
-        if (
-            not value.startswith("/")
-            or _READ.fullmatch(name)
-            or _LEFT_OUT.fullmatch(name)
-            or _below(value, absent)
-        ):
-            continue
-        found[name] = value if name.endswith(("dir", "directory", "dir_path")) else posixpath.dirname(value)
-    return found
 
 
 def question(flavour: str, program: str, file: str) -> list[str]:
@@ -194,6 +184,10 @@ def sentence(name: str, why: str, value: str, keys: Mapping[str, str]) -> str:
     keys
         What :func:`hadb_core.database.db_config.keys` returns.
     """
+    if name in db_settings.OWNED:
+        return (
+            f"hadb:database:{db_settings.OWNED[name]}: the server would not start: {why}. Write another path"
+        )
     if name not in keys:
         return (
             f"{db_settings.WHERE}: the server would not start: {why}. Correct the setting that is named here"
@@ -216,7 +210,3 @@ def _lines(config: str) -> Iterator[tuple[str, str, str]]:
             section = line.strip()
         elif section == "[mysqld]" and line.strip() and line[0] not in "#;":
             yield line, name.strip().replace("-", "_").removeprefix("loose_"), db_config.value_of(value)
-
-
-def _below(path: str, place: str) -> bool:
-    return bool(place) and posixpath.normpath(path).startswith(place.rstrip("/") + "/")

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import os
+import re
 import stat
 from pathlib import Path
 from typing import Any
@@ -13,6 +15,8 @@ from hadb_core.storage import storage_ready
 from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 
 KERNEL = Path("/sys/kernel/security/apparmor")
+# What AppArmor does not load.
+_IGNORED = re.compile(r"^\.|\.dpkg-\w+$|\.(orig|rej)$|~$")
 
 
 def is_on_volume(datadir: Path) -> bool:
@@ -62,12 +66,24 @@ def space(paths: list[str]) -> list[dict[str, Any]]:
     return list(found.values())
 
 
-def apparmor(flavour: str, kernel: Path = KERNEL) -> dict[str, Any]:
+def apparmor(flavour: str, kernel: Path = KERNEL, binary: str = "/usr/sbin/mysqld") -> dict[str, Any]:
     """Return what ``dbnode.apparmor_facts`` does."""
-    name = db_apparmor.PROFILES[flavour]
-    profile = Path(db_apparmor.DIRECTORY, name)
+    # MariaDB's own packages install the program under the name mariadbd alone.
+    names = (Path(binary), Path(f"{binary.removesuffix('mysqld')}mariadbd"))
+    program = next((one.resolve() for one in names if one.exists()), names[0])
+    directory = Path(db_apparmor.DIRECTORY)
+    profile = _confining(directory, str(program), files.changed(directory))
+    profiles = {profile.name: files.text(profile)} if profile else {}
+    local = db_apparmor.local_file(flavour, profiles)
     return {
         "enabled": (kernel / "profiles").exists(),
-        "profiles": {name: files.text(profile)} if profile.is_file() else {},
-        "local": files.read(Path(db_apparmor.DIRECTORY, "local", name)) or "",
+        "profiles": profiles,
+        "local": (local and files.read(local)) or "",
     }
+
+
+# The monitor asks every few seconds, and a node has a hundred profiles.
+@functools.lru_cache(maxsize=1)
+def _confining(directory: Path, program: str, _changed: int) -> Path | None:
+    profiles = (one for one in sorted(directory.glob("*")) if one.is_file() and not _IGNORED.search(one.name))
+    return next((one for one in profiles if db_apparmor.confines(files.text(one), program)), None)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from hadb_core.errors import Refused
-from hadb_core.heartbeat import heartbeat_ifupdown as ifupdown
+from hadb_core.heartbeat.heartbeat_managers import MANAGERS
 from hadb_core.heartbeat.heartbeat_wanted import Interface
 from hadb_core.plan import Plan, Step
 
@@ -64,7 +64,8 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     """Return the steps for one node.
 
     facts
-        ``heartbeat.facts``: ``file`` (our drop-in's text or None), ``links`` (:func:`read_links`),
+        ``heartbeat.facts``: ``manager`` (of the network), ``files`` (hadb's for it, text by path),
+        ``links`` (:func:`read_links`),
         ``default_routes`` (interfaces with a default route), ``declared`` (interface -> the other
         file that describes it), ``corosync_running``.
     wanted
@@ -73,7 +74,8 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     Raises :class:`~hadb_core.errors.Refused` rather than touch an interface that is used for
     something else, or take away an address that a running Corosync may use.
     """
-    ours = {interface.name: interface for interface in ifupdown.parse(facts["file"] or "")}
+    manager = MANAGERS[facts["manager"]]
+    ours = {one.name: one for text in facts["files"].values() for one in manager.parse(text)}
     for interface in wanted:
         _refuse_foreign(facts, interface, ours)
     new = {interface.name: interface for interface in wanted}
@@ -86,13 +88,12 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     steps = [
         Step("down", f"interface {old.name}", _shown(old), None, {"interface": old.name}) for old in leaving
     ]
-    text = ifupdown.render(wanted)
-    if facts["file"] != text:
-        steps.append(
-            Step(
-                "write_file", ifupdown.PATH, _names(ours), _names(new), {"path": ifupdown.PATH, "text": text}
-            )
-        )
+    texts = dict.fromkeys(facts["files"], "") | manager.render(wanted)
+    steps += [
+        Step("write_file", path, _names(ours), _names(new) if text else None, {"path": path, "text": text})
+        for path, text in texts.items()
+        if facts["files"].get(path) != text
+    ]
     for interface in wanted:
         steps += _bring_up(facts, interface, again=interface.name in {old.name for old in leaving})
     return Plan(tuple(steps))
@@ -125,7 +126,8 @@ def _bring_up(facts: Facts, interface: Interface, *, again: bool) -> list[Step]:
     if fixed:
         raise Refused(
             f"{name} is a bond with {' and '.join(fixed)}, which cannot be changed while it is up",
-            f"run `crm cluster stop` and `ifdown --force {name}` on this node, apply again, then `crm cluster start`",
+            f"run `crm cluster stop` and `{MANAGERS[facts['manager']].remove_bond} {name}` on this node, "
+            "apply again, then `crm cluster start`",
         )
     if drifted:
         old_options = {key: link["options"].get(key) for key in drifted}

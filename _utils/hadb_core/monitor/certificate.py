@@ -1,18 +1,16 @@
-"""When the certificate in the server's option file expires."""
+"""When the chain of the certificate in the server's option file expires."""
 
 from __future__ import annotations
 
 import contextlib
-import ssl
 import time
 from pathlib import Path
 
-from hadb_core import files, untrusted
-from hadb_core.database import db_config
+from hadb_core.effects import expiry, server_paths
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor.node import Node
-from hadb_core.process import directly, run
+from hadb_core.process import directly
 
 _INTERVAL = 10  # s
 
@@ -23,7 +21,8 @@ class Certificate:
     def __init__(self, node: Node) -> None:
         self.end: float | None = None
         self._node = node
-        self._path = self._pem = ""
+        self._path = Path()
+        self._texts: dict[str, str] = {}
 
     def finding(self) -> Finding | None:
         """Return that it has expired."""
@@ -43,12 +42,8 @@ class Certificate:
     def look(self) -> None:
         """Read it again if it has changed."""
         database = self._node.database
-        named = db_config.of_server(files.read(database["config_file"]) or "").get("ssl_cert", "")
-        self._path = str(Path(database["datadir"], named))
-        # Resolved, because certbot and its like keep links; only the date of what they lead to is told.
-        pem = untrusted.text(Path(self._path).resolve()) if named else ""
-        if pem != self._pem:
-            self._pem, self.end = pem, None
-            if pem:
-                said = run(directly, ["openssl", "x509", "-noout", "-enddate"], stdin=pem).out
-                self.end = ssl.cert_time_to_seconds(said.partition("=")[2])
+        settings = {"datadir": database["datadir"], **server_paths.configured(database["config_file"])}
+        if (texts := expiry.read(settings)) != self._texts:
+            self._texts, self.end = texts, None
+            if first := expiry.first_end(directly, texts):
+                self._path, self.end = expiry.files_of(settings)[first[0]], first[1]

@@ -8,7 +8,8 @@ import time
 from pathlib import Path
 
 from hadb_core import files, untrusted
-from hadb_core.database import db_facts
+from hadb_core.database import db_facts, db_paths
+from hadb_core.effects import server_paths
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor import commits
@@ -36,6 +37,7 @@ class Server:
         self._session = Session(node.database["socket"])
         self._commits = commits.Commits()
         self._findings: list[Finding] = []
+        self._misplaced: list[db_paths.Use] | None = None
         self._known = 0
         self._next_probe = self._next_dump = node.now
 
@@ -64,7 +66,7 @@ class Server:
         self._next_probe = self._node.now + _INTERVAL
         self._next_dump = self._node.now + _FIRST_DUMP
         self._known, self._findings, self.release = server, [], ""
-        self._commits = commits.Commits()
+        self._commits, self._misplaced = commits.Commits(), None
         self._session.close()
 
     def _answers(self) -> bool:
@@ -87,6 +89,8 @@ class Server:
         stall = self._commits.look(node.now, sample, processes)
         if node.now >= self._next_dump:
             self._save_hot_pages()
+        if self._misplaced is None:
+            self._misplaced = self._off_volume()
         # The one connection above the limit is for the resource agent and for an administrator.
         if sample.connections >= sample.max_connections:
             self._session.close()
@@ -96,7 +100,16 @@ class Server:
                 finding("volume-full", f"{node.mount_point} is full", "free space, or see docs/howto/grow.md")
             ]
         notes = (untrusted.text(Path(node.database["datadir"], name)) for name in db_facts.UPGRADE_FILES)
-        return [*found, *commits.of_server(sample, next(filter(None, notes), ""), os.cpu_count() or 1)]
+        found += commits.of_server(sample, next(filter(None, notes), ""), os.cpu_count() or 1)
+        return [*found, db_paths.off_volume(self._misplaced)] if self._misplaced else found
+
+    def _off_volume(self) -> list[db_paths.Use]:
+        """Return the parts of the instance that would stay on this node; none of them moves while a server runs."""
+        # Some options are no variables, and the file may have changed since the start.
+        settings = server_paths.configured(self._node.database["config_file"]) | self._session.places()
+        parts = (one for one in db_paths.uses(settings) if one.role == db_paths.INSTANCE)
+        followed = (one._replace(path=os.path.realpath(one.path)) for one in parts)
+        return [one for one in followed if not one.is_in(self._node.mount_point)]
 
     def _save_hot_pages(self) -> None:
         (is_wanted, size), (_, loading) = self._session.rows(_BUFFER_POOL)

@@ -11,7 +11,7 @@ from hadb_core import notices
 from hadb_core.effects import attributes, daemon
 from hadb_core.errors import HadbError
 from hadb_core.findings import DOWN, Finding, finding
-from hadb_core.monitor import fencing, judge, network, node, reach
+from hadb_core.monitor import fencing, judge, key_files, network, node, reach
 from hadb_core.monitor.certificate import Certificate
 from hadb_core.monitor.clients import Clients
 from hadb_core.monitor.disks import Disks
@@ -99,6 +99,7 @@ class Monitor:
                 notices.FITNESS: notices.written(*unfit) if unfit else notices.FIT,
                 reach.ATTRIBUTE: str(self._reach(bool(storage))),
                 fencing.ATTRIBUTE: fencing.PROVEN if self._fence_test.is_proven else "",
+                key_files.ATTRIBUTE: self._fitness.key_files.own,
                 notices.HEALTH: health,
                 notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",
             }
@@ -117,7 +118,7 @@ class Monitor:
             conflicts = [conflict for one in self._segments for conflict in one.conflicts()]
             found = [*self._server.findings(), *conflicts, self._votes.finding]
         else:
-            found = [self._vips.finding() if self._link.state == reach.OK else None]
+            found = [self._vips.finding() if self._link.state == reach.OK else None, *self._fitness.warnings]
         return [one for one in (*found, self._certificate.finding(), fencing.missing_sbd(self._node)) if one]
 
     def _reach(self, is_stalled: bool) -> reach.Reach:

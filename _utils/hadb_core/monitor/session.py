@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hadb_core.database import db_paths
 from hadb_core.effects.db_session import DbSession
 from hadb_core.monitor.commits import Process, Sample
 
@@ -9,6 +10,11 @@ _CHANGES = ("Handler_write", "Handler_update", "Handler_delete")
 _COUNTERS = ("Innodb_os_log_written", "Threads_connected", "Threads_running", *_CHANGES)
 _SAMPLE = f"""SHOW GLOBAL STATUS WHERE Variable_name IN {_COUNTERS};
 SELECT VERSION(), @@read_only, @@max_connections"""
+_OF_THE_INSTANCE = (
+    *(name for name, role in db_paths.ROLES.items() if role == db_paths.INSTANCE),
+    "log_bin_basename",
+)
+_PLACES = f"SHOW GLOBAL VARIABLES WHERE Variable_name IN {_OF_THE_INSTANCE}"
 # Columns of SHOW PROCESSLIST.
 _STATE, _INFO = 6, 7
 
@@ -29,6 +35,12 @@ class Session(DbSession):
             logged=counters["Innodb_os_log_written"],
             changed=sum(counters[name] for name in _CHANGES),
         )
+
+    def places(self) -> dict[str, str]:
+        """Return where the server has the parts of its instance, by the names of the options."""
+        found = {row[0]: row[1] for row in self.rows(_PLACES)}
+        found["log_bin"] = found.pop("log_bin_basename", "")
+        return found
 
     def processes(self) -> list[Process]:
         """Return what the server's sessions do. Unlike information_schema, SHOW needs no temporary table on disk."""

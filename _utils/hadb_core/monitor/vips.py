@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import errno
-import socket
-import struct
 import time
 
+from hadb_core.effects.ports import connect
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor import reach
 from hadb_core.monitor.node import Node
 from hadb_core.notices import TOLD
 
 _INTERVAL = 2  # s
-_TIMEOUT = 2  # s; a lost SYN is sent again after one
-_RESET_AT_CLOSE = struct.pack("ii", 1, 0)
 
 
 class VipProbe:
@@ -55,20 +51,3 @@ class VipProbe:
         if node.peer.release == reach.NO_SERVER:
             failed = {}
         self._failures = {vip: (self._failures.get(vip, (began,))[0], why) for vip, why in failed.items()}
-
-
-def connect(address: str, port: int) -> str:
-    """Return why a TCP connection fails; ``""`` where it succeeds, or this node has no route to try it by.
-
-    The server never sees it, and so logs no aborted login: the handshake's last ACK is held back, and a reset is
-    sent in its place.
-    """
-    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as client:
-        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
-        client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
-        client.settimeout(_TIMEOUT)
-        try:
-            client.connect((address, port))
-        except OSError as error:
-            return "" if error.errno == errno.ENETUNREACH else (error.strerror or "no answer").lower()
-    return ""

@@ -51,6 +51,24 @@ def closed(ruleset: Mapping[str, Any], ports: Sequence[Port]) -> dict[str, list[
     return found
 
 
+def has_foreign_rules(ruleset: Mapping[str, Any]) -> bool:
+    """Return whether something is refused, and iptables has written rules that nft shows without their meaning."""
+    chains = [item["chain"] for item in ruleset["nftables"] if "chain" in item]
+    statements = [one for item in ruleset["nftables"] for one in item.get("rule", {}).get("expr", ())]
+    refuses = any((one.get("hook"), one.get("policy")) == ("input", "drop") for one in chains)
+    refuses |= any(
+        one.keys() & _REFUSE or (one.get("xt") or {}).get("name") == "REJECT" for one in statements
+    )
+    return refuses and any("xt" in one for one in statements)
+
+
+def opening(front_end: str, port: Port) -> str:
+    """Return the command that lets a port in, for ``ufw`` or ``iptables``."""
+    if front_end == "ufw":
+        return f"`ufw allow {port.number}/{port.protocol}`"
+    return f"`iptables -I INPUT -p {port.protocol} --dport {port.number} -j ACCEPT`"
+
+
 def _rules(ruleset: Mapping[str, Any]) -> Mapping[Place, list[Rule]]:
     """Return the rules of each chain; one with a verdict map is one rule for each entry of the map."""
     maps: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)

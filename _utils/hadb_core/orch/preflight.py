@@ -11,8 +11,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from hadb_core.database import db_config, db_paths
 from hadb_core.errors import Refused
 from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
+from hadb_core.orch import firewall
 from hadb_core.pillar import interfaces
 from hadb_core.pillar.document import digest, peer_of
 from hadb_core.storage import reservation, sbd, sbd_plan
@@ -27,6 +29,8 @@ MAX_SKEW = 10.0
 # First releases with the fixes for the 2025 master and minion holes (CVE-2025-22236 and others,
 # CVE-2025-62349); the 3007 line is no longer maintained since 2026-07-31.
 SALT_FLOOR = {3006: (3006, 17), 3007: (3007, 9)}
+# The releases that hadb/parameters/os_family/Debian.yaml has the names of packages for.
+UBUNTU = ("22", "24", "26")
 
 
 def check(document: Document, facts: Facts) -> list[Finding]:
@@ -50,6 +54,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
     checks: tuple[Callable[[Document, Facts], Iterator[Finding]], ...] = (
         _identity,
         _versions,
+        _releases,
         _clocks,
         _interfaces,
         _firewalls,
@@ -62,6 +67,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _sbd,
         _configuration,
         _settings,
+        _paths,
     )
     return found + [finding for one in checks for finding in one(document, usable)]
 
@@ -73,6 +79,22 @@ def open_questions(facts: Facts) -> list[str]:
     return [
         "the BMCs, and whether the server takes its settings: ipmitool and the server are not installed yet. "
         "`salt-run hadb.deploy` installs them, and stops before it touches a LUN where one of these is wrong"
+    ]
+
+
+def warnings(document: Document, facts: Facts) -> list[str]:
+    """Return what stops no run and should not stay, or is not known."""
+    told = {node: system for node, system in _systems(facts) if not is_error(system)}
+    examples = sorted({key for system in told.values() for key in system.get("placeholders", ())})
+    found = [f"{key}: is still an example's, which everybody knows; write a secret of your own" for key in examples]
+    found += db_paths.remarks(_server(document), document["storage"]["filesystem"]["mount_point"])
+    of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
+    return found + [
+        f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
+        f"Corosync needs {', '.join(firewall.opening(front_end, port) for port in of_corosync)}"
+        for node, system in told.items()
+        # Once the pair is built, the check of the membership tries them.
+        if (front_end := system.get("unread_firewall")) and not system.get("paths")
     ]
 
 
@@ -131,6 +153,17 @@ def _versions(document: Document, facts: Facts) -> Iterator[Finding]:
             " and ".join(sorted(cores)),
             "`salt '*' saltutil.sync_all`, then restart salt-minion on both nodes",
         )
+
+
+def _releases(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, system in _systems(facts):
+        name, release = system.get("os", ("", ""))
+        # A pair that has gone on to a later release has its packages.
+        is_settled = system.get("has_own_packages") or system.get("paths")
+        if name == "Ubuntu" and release not in UBUNTU and not is_settled:
+            known = ", ".join(f"{one}.04" for one in UBUNTU)
+            remedy = f"install one of {known}, or write the names under hadb:packages"
+            yield Finding(node, "packages", "", f"hadb does not know the package names of Ubuntu {release}", remedy)
 
 
 def _clocks(document: Document, facts: Facts) -> Iterator[Finding]:
@@ -200,6 +233,12 @@ def _firewalls(document: Document, facts: Facts) -> Iterator[Finding]:
                 f"the firewall's chain {chain} blocks it",
                 f"{rules}, and the same in the file that loads the firewall at boot",
             )
+        peer, port = peer_of(document, node), firewall.Port("tcp", document["database"]["port"])
+        tried = facts.get(peer, {}).get("system", {}).get("peer_port")
+        # Rules that can be read have had their say; they may open the port on the VIPs alone.
+        if tried and (front_end := system.get("unread_firewall")):
+            remedy = f"{firewall.opening(front_end, port)} on {node}"
+            yield Finding(node, "firewall", f"{port} to be open", f"that {peer} cannot connect to it ({tried})", remedy)
 
 
 def _vips_free(document: Document, facts: Facts) -> Iterator[Finding]:
@@ -351,3 +390,23 @@ def _settings(document: Document, facts: Facts) -> Iterator[Finding]:
     for fault in dict.fromkeys(told):
         nodes = [node for node, known in facts.items() if fault in known.get("settings", ())]
         yield Finding(nodes[0] if len(nodes) == 1 else "cluster", "settings", "", fault, "")
+
+
+def _server(document: Document) -> dict[str, str]:
+    return db_config.of_server(db_config.of_document(document))
+
+
+def _paths(document: Document, facts: Facts) -> Iterator[Finding]:
+    """What a pair has already is the status's to name: it must not keep anybody from upgrading or repairing it."""
+    told = [system for _, system in _systems(facts)]
+    if len(told) < len(document["nodes"]):
+        return
+    database, mount_point = document["database"], document["storage"]["filesystem"]["mount_point"]
+    settings, in_force = _server(document), {path for system in told for path in system.get("paths", ())}
+    keys = db_config.keys(database["flavour"], database["settings"])
+    for one in db_paths.misplaced(settings, mount_point):
+        if one.path not in in_force:
+            yield Finding("cluster", "settings", "", db_paths.refusal(one, mount_point, keys), "")
+    for one in db_paths.shared_files(settings, mount_point):
+        if one.path not in in_force and len({system.get("digests", {}).get(one.option) for system in told}) > 1:
+            yield Finding("cluster", "settings", "", db_paths.difference(one).found, "put the same file on both")

@@ -16,6 +16,8 @@ from hadb_core.pillar import server_settings
 _USUAL_IPV6_PREFIX = 64
 # Debian 12 has one package for all fence agents. Since 13 each has its own, called as the agent, but for these.
 _ALL_AGENTS = "fence-agents"
+# Ubuntu 22.04 has two: this one, and that with fence_redfish and all others.
+_CURATED_AGENTS = "fence-agents-base"
 _AGENTS = {"xvm": "fence-virt"} | dict.fromkeys(
     ("idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilanplus"), "fence-agents-ipmilan"
 )
@@ -63,6 +65,8 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
     if others := _agents(given):
         packages = ours["packages"]
         wanted = [] if _ALL_AGENTS in packages["fencing"] else others
+        if _CURATED_AGENTS in packages["fencing"]:
+            wanted = packages["fencing_redfish"]
         changed["packages"] = {**packages, "fencing": sorted({*packages["fencing"], *wanted})}
     if backup:
         changed["backup"] = backup = {**backup, "log": not db_binlog.switched_off(settings)}
@@ -87,7 +91,7 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
             **(db_tls.SETTINGS if "tls" in chosen else {}),
             **(_IN_THE_ROOT if chosen.get("datadir") == mount_point else {}),
         }
-        changed["database"] = {**database, "settings": {**server_settings.matched(own, settings), **logged}}
+        changed["database"] = {**database, "settings": server_settings.matched({**own, **logged}, settings)}
         if any(_version(vip.get("address")) == 6 for vip in _values(given, "vips")):
             # The server's word for both protocols; 0.0.0.0 is deaf to IPv6.
             changed["database"]["bind_address"] = "*"

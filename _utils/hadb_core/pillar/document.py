@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
+import re
 from collections.abc import Iterator, Mapping, MutableMapping
 from typing import Any
 
@@ -111,6 +112,15 @@ def redacted(value: Any, schema: Schema = SCHEMA) -> Any:
     if isinstance(value, list):
         return [redacted(item, schema.get("items", {})) for item in value]
     return value
+
+
+def placeholders(value: Any, schema: Schema = SCHEMA, path: str = "hadb") -> list[str]:
+    """Return the keys of the secrets that are still as the examples have them."""
+    if schema.get("secret"):
+        return [path] if re.match(r"change[-_ ]?me", str(value), re.IGNORECASE) else []
+    known, others = schema.get("properties", {}), schema.get("additionalProperties") or {}
+    items = value.items() if isinstance(value, Mapping) else ()
+    return [one for key, item in items for one in placeholders(item, known.get(key, others), f"{path}:{key}")]
 
 
 def secret(pillar: Mapping[str, Any], key: str) -> str:

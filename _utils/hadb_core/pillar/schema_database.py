@@ -22,9 +22,9 @@ _DATABASE_NAME = "letters, digits, _ and -"
 _VALUE: Schema = {
     "type": ["string", "integer", "number", "boolean"],
     "description": "Value.",
-    # The server ends a value at a #, and takes quotes and backslashes for its own.
-    "pattern": r"^[ !$%&(-\[\]-_a-~]*$",
-    "meaning": "a value on one line without quotes, # and backslashes",
+    # The server takes quotes and backslashes for its own, and a # behind a blank for a comment.
+    "pattern": r"^(?!.* #)[ !#$%&(-\[\]-_a-~]*$",
+    "meaning": "a value on one line without quotes, backslashes and comments",
     "example": 1,
 }
 

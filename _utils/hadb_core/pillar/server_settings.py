@@ -13,6 +13,8 @@ _BINLOG = "log_bin"
 SIZES = ("_size", "_packet", "_capacity")
 _LISTS = ("sql_mode", "optimizer_switch")
 _SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kmgtp])(i?b)?", re.IGNORECASE | re.ASCII)
+# Other names of the variables that hadb has a default for; a test asks the servers for more.
+ALIASES = {"expire_logs_days": "binlog_expire_logs_seconds"}
 CHARSET, COLLATION = "character_set_server", "collation_server"
 
 
@@ -69,7 +71,7 @@ def matched(defaults: Mapping[str, Any], settings: Any) -> dict[str, Any]:
     """
     if not isinstance(settings, Mapping):
         return dict(defaults)
-    theirs = {bare(key): value for key, value in settings.items()}
+    theirs = {ALIASES.get(bare(key), bare(key)): value for key, value in settings.items()}
     charset, collation = theirs.get(CHARSET), theirs.get(COLLATION)
     # What the site has set counts, however it is spelt.
     result = {

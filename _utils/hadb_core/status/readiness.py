@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_fitness, db_memory, db_trial
-from hadb_core.effects import db_client, places
+from hadb_core.database import db_directories, db_fitness, db_memory, db_paths, db_settings, db_trial
+from hadb_core.effects import db_client, places, server_paths
 from hadb_core.errors import HadbError
 from hadb_core.findings import WARNING, Finding, finding
 from hadb_core.port import instance
@@ -65,12 +65,17 @@ class Readiness:
         self._of_client: tuple[object, str] = (None, "")
 
     def findings(self, running_release: str = "") -> list[Finding]:
-        """Return every reason why this node could not run the database. A check that cannot tell hides no other."""
+        """Return every reason why this node could not run the database."""
+        return [one for one in self.all_findings(running_release) if one.severity != WARNING]
+
+    def all_findings(self, running_release: str = "") -> list[Finding]:
+        """Return those and the warnings. A check that cannot tell hides no other."""
         checks = (
             self._volume_group(),
             self._mount_point(),
             self._agents(),
             self._server(),
+            self._paths(),
             self._port(),
             self._nics(),
             self._root_filesystem(),
@@ -81,7 +86,7 @@ class Readiness:
         for check in checks:
             with contextlib.suppress(HadbError, OSError):
                 found.extend(check)
-        return [one for one in found if one.severity != WARNING]
+        return found
 
     def _volume_group(self) -> Iterator[Finding]:
         if time.monotonic() < self._next_volume_group:
@@ -159,6 +164,25 @@ class Readiness:
             return f"innodb_buffer_pool_size is {int(pool[1]) >> 20} MiB, this node has {memory >> 20}"
         return ""
 
+    def _paths(self) -> Iterator[Finding]:
+        settings, point = (
+            server_paths.configured(self._needs.database["config_file"]),
+            self._needs.mount_point,
+        )
+        # The agent makes the directories of socket and pid file, and the server goes on without a log.
+        written = (
+            one
+            for one in db_directories.local(settings, point)
+            if one.option not in db_settings.OWNED and one.role != db_paths.LOG
+        )
+        needed = {one.directory: one for one in written} | {
+            one.path: one for one in db_paths.shared_files(settings, point)
+        }
+        for path, use in needed.items():
+            if not Path(path).exists():
+                remedy = "copy it from the other node" if use.role == db_paths.READ else _APPLY
+                yield finding("server-unstartable", f"{path} ({use.option}) is missing", remedy)
+
     def _port(self) -> Iterator[Finding]:
         # The VIPs come before the volume, and the port is then held for the server.
         if instance.holder():
@@ -190,8 +214,9 @@ class Readiness:
 
     def _apparmor(self) -> Iterator[Finding]:
         database = self._needs.database
-        profiles = places.apparmor(database["flavour"])
-        yield from db_fitness.confined(database, self._needs.backups, profiles)
+        profiles = places.apparmor(database["flavour"], binary=database["binary"])
+        settings = server_paths.configured(database["config_file"])
+        yield from db_fitness.confined(database, self._needs.backups, profiles, settings)
 
     def _mount(self, point: str) -> list[str]:
         """Return the fields of the last mount at a place; nothing where there is none."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hadb_core.findings import cleanup
+from hadb_core.findings import Finding, cleanup
 from hadb_core.resources import GROUP, SERVER, VOLUME
 
 Cluster = Mapping[str, Any]
@@ -68,6 +68,18 @@ def waits(clusters: Mapping[str, Cluster], failure_timeout: int) -> list[str]:
         found += [*_held_back(cluster), *_membership(cluster), *_fencing(cluster), *_actions(cluster)]
         found += _failures(cluster, failure_timeout)
     return found
+
+
+def outdated(node: str, feature_sets: Mapping[str, Any]) -> Finding | None:
+    """Return that a node's Pacemaker is older than the other one's, which does not let it join again."""
+    known = {name: said for name, said in feature_sets.items() if isinstance(said, str) and said}
+    # The third number does not count for joining.
+    levels = {name: tuple(map(int, said.split(".")[:2])) for name, said in known.items()}
+    newest = max(levels, key=levels.__getitem__, default="")
+    if node not in levels or levels[node] == levels[newest]:
+        return None
+    found = f"its Pacemaker (feature set {known[node]}) is too old to join {newest} ({known[newest]})"
+    return Finding(node, "node-outdated", "", found, "upgrade this node, see docs/howto/upgrade-debian.md")
 
 
 def failures(cluster: Cluster | None) -> list[str]:

@@ -21,7 +21,13 @@ releases:
       fencing: [fence-agents]   # one package for all agents
       fencing_redfish: []
       sbd: [sbd]
+  '22':
+    packages:
+      cluster: &of_ubuntu [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents-base, resource-agents-extra]
+      fencing: [fence-agents-base]   # with fence_ipmilan and fence_sbd
+      fencing_redfish: [fence-agents-extra]
+      sbd: [sbd]
   '24': &ubuntu
     packages:
-      cluster: [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents-base, resource-agents-extra]
+      cluster: *of_ubuntu
   '26': *ubuntu

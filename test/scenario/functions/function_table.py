@@ -51,6 +51,7 @@ BY_THE_FORMULA: dict[str, tuple[str, str]] = {
     "dbinstance.initialised": ("hadb.cluster.instance", "hadb database instance is made"),
     "dbnode.apparmor_permits": ("hadb.database.apparmor", "hadb database may use its files"),
     "dbnode.configured": ("hadb.database.config", "hadb database is configured"),
+    "dbnode.directories_present": ("hadb.database.runtime", "hadb database has its directories"),
     "dbnode.identity_present": ("hadb.database.user", "hadb database account is present"),
     "dbnode.units_masked": ("hadb.database.service", "hadb database is started by Pacemaker only"),
     "hadb.changes_kept": ("hadb.verify.node", "hadb changes outlive a power cut"),

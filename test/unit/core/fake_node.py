@@ -59,6 +59,7 @@ class Node:
         self.facts = load("_modules/hadb_facts.py", salt=self.functions)
         monkeypatch.setattr(self.module.socket, "gethostname", lambda: "db1")
         monkeypatch.setattr(self.module.time, "sleep", lambda seconds: None)
+        monkeypatch.setattr("hadb_core.effects.ports.connect", lambda *_, **__: "")
 
     def run_all(self, argv: list[str], **_: Any) -> dict[str, Any]:
         self.ran.append(argv)

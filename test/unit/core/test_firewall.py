@@ -66,3 +66,9 @@ def test_the_rule_that_is_missing_is_told() -> None:
     }
     (found,) = preflight.check(document(), facts)
     assert "`nft insert rule ip filter INPUT udp dport 5406 accept`" in str(found)
+
+
+def test_the_rules_of_iptables_count_as_unread() -> None:
+    assert [name for name in ("closed", "iptables", "open") if firewall.has_foreign_rules(ruleset(name))] == [
+        "iptables"
+    ]

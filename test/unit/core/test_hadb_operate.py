@@ -39,6 +39,8 @@ class Operator:
             file_remove=both(True),
             dbinstance_drain=both(None),
             test_ping=both(True),
+            hadb_half_installed=both({"ret": False}),
+            file_file_exists=both({"ret": False}),
             pacemaker_fence=both([{"target": "db2", "status": "success"}]),
         )
         self.foreseen(READY)
@@ -206,13 +208,12 @@ def upgradable(operator: Operator, monkeypatch: pytest.MonkeyPatch, **packages: 
         "pkg_list_upgrades": {"db1": {}, "db2": {}, **packages},
         "file_lstat": both({"st_mtime": 100.0}),
         "status_uptime": both({"since_t": 200}),
-        "pkg_upgrade": both({}),
+        "cmd_run": both("inactive"),
         "file_touch": both(True),
         "dbinstance_versions": both({"server": "mariadbd  Ver 10.11.18-MariaDB-0+deb12u1"}),
         "dbinstance_health": both({"version": "10.11.18-MariaDB-0+deb12u1"}),
         "dbinstance_upgrade": both({"ret": False}),
-        "system_reboot": both(SILENT),
-        "file_read": [both(boot) for boot in ("first", "first", "second", "other", "third")],
+        "file_read": [both(boot) for boot in ("first", "first", SILENT, "second", "other", "third")],
     }
 
 
@@ -241,7 +242,9 @@ def test_a_new_series_needs_consent_gets_a_backup_first_and_is_finished(operator
     upgradable(operator, monkeypatch, **both({"mariadb-server": "1:11.8.6-0+deb13u1"}))
     operator.nodes.answers["dbinstance_upgrade"] = {"db2": True}
     operator.nodes.settings["backup"]["directory"] = "/backup"
-    assert operator.runner.maintain(upgrade=True, test=True)["needs major=True"] == "from 10.11 to 11.8"
+    foreseen = operator.runner.maintain(upgrade=True, test=True)
+    assert foreseen["needs major=True"] == "from 10.11 to 11.8"
+    assert "loose-character-set-collations" in foreseen["collation"]
     assert "add major=True" in operator.runner.maintain(upgrade=True)["error"]
     operator.runner.__salt__["hadb.backup"] = lambda _: {"error": "the share is full", "retcode": 1}
     assert operator.runner.maintain(upgrade=True, major=True)["error"] == "the share is full"
@@ -261,6 +264,49 @@ def test_an_upgrade_ends_its_own_standby_and_never_an_operators(operator, monkey
     operator.nodes.answers["file_file_exists"] = both(True)
     operator.runner.maintain("db2", upgrade=True)
     assert ("pacemaker.online", ["db2"]) in operator.done
+
+
+@pytest.mark.parametrize("told_by", ["unfit", "the monitor"])
+def test_every_planned_move_to_a_later_series_needs_consent_and_gets_a_backup(operator, told_by):
+    newer = {"code": "server-newer", "found": "11.8 beside 10.11", "remedy": "", "warning": True}
+    if told_by == "unfit":
+        operator.nodes.answers["hadb_facts"]["db2"]["unfit"] = [newer]
+    else:
+        operator.foreseen({**READY, "findings": [newer]})
+    operator.nodes.answers |= {
+        "dbinstance_settle": {"db1": {"done": {}, "left": STATIC}},
+        "dbinstance_upgrade": both(True),
+    }
+    runner = operator.runner
+    for refused in (
+        runner.switchover(),
+        runner.switchover(force=True),
+        runner.maintain("db1"),
+        runner.pending(apply=True),
+        operator.drill(yes=True),
+    ):
+        assert "nothing was moved: 11.8 beside 10.11" in refused["error"]
+    operator.nodes.settings["backup"]["directory"] = "/backup"
+    runner.__salt__["hadb.backup"] = lambda _: {"error": "the share is full", "retcode": 1}
+    assert (
+        runner.switchover(major=True)["error"]
+        == runner.maintain("db1", major=True)["error"]
+        == "the share is full"
+    )
+    assert operator.done == []
+    runner.__salt__["hadb.backup"] = lambda _: {"result": "Backup B verified"}
+    assert runner.switchover(major=True) == {
+        "result": "db2 has the database", "backup": "Backup B verified", "outage": "7.4 s", "system tables": "upgraded",
+    }  # fmt: skip
+
+
+def test_a_node_whose_upgrade_is_unfinished_does_not_come_online(operator, monkeypatch):
+    upgradable(operator, monkeypatch)
+    operator.nodes.answers["hadb_half_installed"] = [both(True), both({"ret": False})]
+    assert "half installed" in operator.runner.maintain("db2", done=True)["error"]
+    operator.nodes.answers |= {"file_file_exists": both(True), "file_lstat": both({"st_mtime": 300.0})}
+    assert "has not ended with a reboot" in operator.runner.maintain("db2", done=True)["error"]
+    assert operator.done == []
 
 
 def test_a_setting_that_the_server_has_cut_is_named_and_moves_nothing(operator):
@@ -284,9 +330,9 @@ def test_a_node_whose_upgrade_fails_stays_empty_and_the_other_one_is_left_alone(
     operator: Operator, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     upgradable(operator, monkeypatch, db1={"linux": "2"}, db2={"linux": "2"})
-    operator.nodes.answers["pkg_upgrade"] = both({"ret": "E: no room", "retcode": 100})
+    operator.nodes.answers["cmd_run"] = [both(said) for said in ("inactive", "", "failed", "E: no room")]
     why = operator.runner.maintain(upgrade=True)["error"]
-    assert "E: no room" in why and "`salt-run hadb.maintain db2 done=True`" in why
+    assert "E: no room" in why and "`salt-run hadb.maintain db2 upgrade=True`" in why
     assert operator.done == [("pacemaker.standby", ["db2"])]
 
 

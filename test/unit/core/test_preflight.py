@@ -9,10 +9,10 @@ from core_shapes import NODES
 from facts import BMC, GIB, WWID, lun, system
 from inline_snapshot import snapshot
 
-from documents import changed, document
+from documents import changed, document, load
 from hadb_core.findings import report
-from hadb_core.orch.preflight import check
-from hadb_core.pillar.document import digest
+from hadb_core.orch.preflight import check, warnings
+from hadb_core.pillar.document import digest, placeholders
 
 
 def blank():
@@ -439,3 +439,58 @@ def test_everything_that_is_wrong_is_told_at_once():
         ("cluster", "clocks"),
         ("db1", "fencing"),
     ]
+
+
+def test_a_part_of_the_instance_off_the_volume_is_refused_unless_the_pair_has_it():
+    wanted, facts = changed("database:settings:log-bin", "/var/log/mysql/bin"), blank()
+    for known in facts.values():
+        known["system"]["digest"] = digest(wanted)
+    (found,) = check(wanted, facts)
+    assert found.found.startswith(
+        "hadb:database:settings:log-bin: /var/log/mysql/bin is on a node's own disk"
+    )
+    # Also where the other node has just been replaced.
+    facts["db1"]["system"]["paths"] = ["/var/log/mysql/bin"]
+    assert check(wanted, facts) == []
+
+
+def test_a_new_key_file_has_to_be_the_same_on_both_nodes():
+    wanted, facts = changed("database:settings:file_key_management_filename", "/etc/keys"), blank()
+    for node, known in facts.items():
+        known["system"] |= {"digest": digest(wanted), "digests": {"file_key_management_filename": node}}
+    assert "/etc/keys (file_key_management_filename) is not the same on both nodes" in report(
+        check(wanted, facts)
+    )
+    facts["db2"]["system"]["digests"] = facts["db1"]["system"]["digests"]
+    assert check(wanted, facts) == []
+
+
+@pytest.mark.parametrize(("release", "passes"), [("20", False), ("22", True), ("26", True), ("28", False)])
+def test_a_release_of_ubuntu_without_package_names_is_refused(release, passes):
+    facts = blank()
+    facts["db2"]["system"]["os"] = ["Ubuntu", release]
+    assert (
+        (said(facts) == "")
+        is passes
+        is (release in load("hadb/parameters/os_family/Debian.yaml")["releases"])
+    )
+    facts["db2"]["system"]["has_own_packages"] = True
+    assert said(facts) == ""
+
+
+def test_rules_that_cannot_be_read_are_tried_from_the_other_node_and_named():
+    facts = blank()
+    facts["db1"]["system"]["peer_port"] = "no answer"
+    assert said(facts) == "" and warnings(document(), facts) == []
+    facts["db2"]["system"]["unread_firewall"] = "ufw"
+    assert "db1 cannot connect to it (no answer). What to do: `ufw allow 3306/tcp` on db2" in said(facts)
+    facts["db1"]["system"]["peer_port"] = ""
+    assert said(facts) == "" and "`ufw allow 5406/udp`" in warnings(document(), facts)[0]
+
+
+def test_the_secrets_of_the_example_are_warned_of():
+    facts = blank()
+    facts["db1"]["system"]["placeholders"] = placeholders(load("pillar.example")["hadb"])
+    named = [line.partition(": ")[0] for line in warnings(document(), facts)]
+    assert len(named) == 4 and "hadb:nodes:db2:bmc:password" in named
+    assert placeholders(load("test/lab/pillar.sls")["hadb"]) == []

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hadb_core.database import db_apparmor
+from hadb_core.effects import places
+from hadb_core.errors import Refused
 
 RULES = db_apparmor.rules("/dbmnt/mysql", ["/run/mysqld/mysqld.sock"], "/etc/hadb/my.cnf")
 # /etc/apparmor.d/usr.sbin.mariadbd of Debian's mariadb-server 10.11 and 11.8: comments only (first lines).
@@ -33,7 +37,7 @@ def test_all_rules_in_their_order() -> None:
     assert db_apparmor.rules("/d", ["/s"], "/c") == [
         *(rule for place in places for rule in (f"  {place}/ r,", f"  {place}/** rwk,")), "  /s rw,", "  /s.lock rw,",
         "  /s.new rw,", "  /c r,",
-        "  /run/hadb/agents/*.output w,"]  # fmt: skip
+        "  /run/hadb/agents/*.output w,", "  /run/hadb/agents/*.pem r,"]  # fmt: skip
 
 
 def test_mysql_may_write_its_backups_and_start_from_them() -> None:
@@ -41,12 +45,46 @@ def test_mysql_may_write_its_backups_and_start_from_them() -> None:
     assert {"  /backup/** rwk,", "  /run/hadb/backup/** rwk,"} < more
 
 
-def test_debians_empty_mariadb_profile_needs_nothing() -> None:
-    assert db_apparmor.override("mariadb", RULES, {"usr.sbin.mariadbd": DEBIAN}, "") is None
-    assert (
-        db_apparmor.override("mariadb", RULES, {"usr.sbin.mariadbd": f"{DEBIAN}\n  # indented\n"}, "") is None
-    )
+@pytest.mark.parametrize(
+    ("text", "confines"),
+    [
+        (DEBIAN, False),
+        ("profile mariadbd /usr/sbin/mariadbd flags=(attach_disconnected) {\n}\n", True),
+        ("profile /usr/{bin,sbin}/maria* {\n}\n", True),
+        ('"/usr/sbin/mariadbd" flags=(complain) {\n}\n', True),
+        ("/usr/sbin/other {\n  /usr/sbin/mariadbd ix,\n}\n", False),
+        ("# /usr/sbin/mariadbd {\n", False),
+    ],
+)
+def test_a_profile_is_found_by_its_program_whatever_its_name(text, confines, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(db_apparmor, "DIRECTORY", str(tmp_path))
+    (tmp_path / "anything").write_text(text)
+    (tmp_path / "another.dpkg-old").write_text(CONFINING)
+    assert list(places.apparmor("mariadb", binary="/usr/sbin/mariadbd")["profiles"]) == ["anything"] * confines
+
+
+def test_the_local_file_is_the_one_that_the_profile_includes() -> None:
     assert db_apparmor.override("mariadb", RULES, {}, "") is None
+    wanted = db_apparmor.override("mariadb", RULES, {"mariadbd": "  include if exists <local/site>\n}\n"}, "")
+    assert wanted and (wanted.path, wanted.profile) == ("/etc/apparmor.d/local/site", "/etc/apparmor.d/mariadbd")
+    with pytest.raises(Refused, match="add `include if exists <local/own>`"):
+        db_apparmor.override("mariadb", RULES, {"own": "/usr/sbin/mariadbd {\n}\n"}, "")
+
+
+def test_each_path_in_the_settings_gets_what_it_is_for() -> None:
+    settings = {
+        "tmpdir": "/dbmnt/#tmp",
+        "log_bin": "/dbmnt/logs/bin.log",
+        "file_key_management_filename": "/var/run/keys[1]",
+        "relay_log": "relay",
+    }
+    assert set(db_apparmor.rules("/d", [], "/c", settings=settings)) - set(db_apparmor.rules("/d", [], "/c")) == {
+        '  "/dbmnt/#tmp/" r,',
+        '  "/dbmnt/#tmp/**" rwk,',
+        "  /dbmnt/logs/ r,",
+        "  /dbmnt/logs/bin* rwk,",
+        r"  /run/keys\[1\] r,",
+    }
 
 
 def test_a_mariadb_profile_that_confines_gets_rules() -> None:

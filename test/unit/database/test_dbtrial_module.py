@@ -21,13 +21,13 @@ datadir = {data}
 innodb_buffer_pool_size = 32M
 max_conections = 500
 sql_mode = FOO
-log_bin = /nosuch/bin
+log_bin = /no/such/bin
 """
 PILLAR = {
     "innodb_buffer_pool_size": "32M",
     "max-conections": 500,
     "sql_mode": "FOO",
-    "log_bin": "/nosuch/bin",
+    "log_bin": "/no/such/bin",
 }
 
 
@@ -39,7 +39,7 @@ class Server:
 
     def run_all(self, argv: list[str], **_: Any) -> dict[str, Any]:
         if argv[0] == "setpriv":
-            return {"retcode": int(argv[-1] == "/nosuch"), "stdout": "", "stderr": ""}
+            return {"retcode": int(argv[-1] == "/no/such"), "stdout": "", "stderr": ""}
         act = "ask" if "--help" in argv else "start"
         self.asked.append(act)
         file = next(word.partition("=")[2] for word in argv if word.startswith("--defaults-file="))
@@ -90,7 +90,7 @@ def test_every_fault_is_told_at_once_with_its_line_of_the_pillar(judged: Callabl
     faults = [fault.replace(f"user {getpass.getuser()} ", "user root ") for fault in judged(server.run_all)]
     assert faults == snapshot(
         [
-            "hadb:database:settings:log_bin: the server would not start with '/nosuch/bin': user root cannot write to directory /nosuch. Correct or remove this line",
+            "hadb:database:settings:log_bin: the server would not start with '/no/such/bin': user root cannot write to directory /no/such. Correct or remove this line",
             "hadb:database:settings:max-conections: the server would not start with '500': unknown variable 'max_conections'. Correct or remove this line",
             "hadb:database:settings:sql_mode: the server would not start with 'FOO': unknown value 'sql_mode'. Correct or remove this line",
         ]
@@ -143,15 +143,16 @@ def test_the_pillar_is_judged_before_its_file_is_there(
     }  # fmt: skip
     asked: list[tuple[Any, ...]] = []
     monkeypatch.setattr(module, "faults", lambda *given: asked.append(given) or ["no"])
-    assert module.of_pillar({"database": database}) == ["no"]
+    document = {"database": database, "backup": {}, "storage": {"filesystem": {"mount_point": "/d"}}}
+    assert module.of_pillar(document) == ["no"]
     (text, *rest) = asked[0]
-    assert "x = 1" in text and rest == ["mariadb", "/b", {"x": 1}, True, str(tmp_path / "c")]
+    assert "x = 1" in text and rest == ["mariadb", "/b", {"x": 1}, True, str(tmp_path / "c"), "/d"]
     (tmp_path / "c").write_text(text)
-    module.of_pillar({"database": database})
+    module.of_pillar(document)
     assert asked[1][4] is False
     monkeypatch.undo()
     monkeypatch.setattr(db_client, "which", lambda names: "")
-    assert load("_modules/dbtrial.py").of_pillar({"database": database}) == []
+    assert load("_modules/dbtrial.py").of_pillar(document) == []
 
 
 def test_a_named_time_zone_is_looked_up_where_the_database_runs(

@@ -14,6 +14,7 @@ from hadb_core.database import db_fitness
 from hadb_core.effects import db_client
 from hadb_core.errors import NotReady
 from hadb_core.findings import finding
+from hadb_core.process import directly
 from support import load
 
 HERE = "mariadb  Ver 15.1 Distrib 10.11.18-MariaDB, for debian-linux-gnu (x86_64) using  EditLine wrapper"
@@ -38,8 +39,8 @@ def test_a_server_that_is_older_than_the_data_cannot_run_it() -> None:
         [
             {
                 "code": "server-newer",
-                "found": "the database server is 10.11, the running one 10.6: a failover changes the data for good",
-                "remedy": "upgrade the other node too, then run `mariadb-upgrade` where the database runs",
+                "found": "the standby's server is 10.11, the running one 10.6, so a failover has no way back",
+                "remedy": "finish the upgrade, see docs/howto/upgrade-debian.md; `salt-run hadb.switchover major=True` moves the data",
                 "warning": True,
             }
         ]
@@ -114,6 +115,7 @@ def test_a_certificate_is_told_before_it_expires() -> None:
 def _document(tmp_path: Path, **database: Any) -> dict[str, Any]:
     return {
         "backup": {},
+        "storage": {"filesystem": {"mount_point": "/d"}},
         "vips": {"nova": {"address": "10.20.0.50"}},
         "database": {
             "flavour": "mariadb", "binary": "/usr/sbin/mysqld", "config_file": str(tmp_path / "my.cnf"), "datadir": "/d/m",
@@ -137,7 +139,7 @@ def salt(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     return {
         "cmd.run_all": lambda argv, **_: {"retcode": 0, "stdout": HERE, "stderr": ""},
         "dbnode.identities": lambda _wanted: {"users": {"mysql": (1, 1)}, "groups": {"mysql": 1}},
-        "dbnode.apparmor_facts": lambda flavour: {"enabled": True, "profiles": {}, "local": ""},
+        "dbnode.apparmor_facts": lambda *_: {"enabled": True, "profiles": {}, "local": ""},
         "dbtrial.faults": lambda *_, **__: [],
         "dbinstance.reachable": lambda *_, **__: {"ok": False},
     }
@@ -253,6 +255,7 @@ def test_the_end_of_a_certificate_is_read(tmp_path: Path, salt: dict[str, Any]) 
     file = tmp_path / "cert.pem"
     file.write_bytes(made.public_bytes(serialization.Encoding.PEM))
     (tmp_path / "my.cnf").write_text(f"[mysqld]\nssl_cert = {file}\n")
+    salt["cmd.run_all"] = directly
     (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
     assert reason["found"] == f"ssl_cert {file} expired on 2020-01-02" and reason["warning"]
     certificates = load("_modules/dbnode.py", salt=salt).certificates

@@ -123,7 +123,7 @@ def test_a_file_is_replaced_whole_and_readable(tmp_path: Path) -> None:
         module.write(str(path), text)
         assert module.read(str(path)) == text
     assert path.stat().st_mode & 0o777 == 0o644
-    assert list(path.parent.iterdir()) == [path]
+    assert sorted(one.name for one in path.parent.iterdir()) == ["my.cnf", "my.cnf.before-hadb"]
     assert module.read(str(tmp_path / "missing")) is None
 
 
@@ -159,7 +159,7 @@ def test_a_weakened_setting_fails_the_state_before_the_file_is_read() -> None:
 def test_an_unconfined_server_needs_no_rules() -> None:
     facts = {"enabled": True, "profiles": {}, "local": ""}
     ret = _state(
-        "apparmor_permits", False, {"dbnode.apparmor_facts": lambda flavour: facts}, name="x", flavour="mariadb",
+        "apparmor_permits", False, {"dbnode.apparmor_facts": lambda *_: facts}, name="x", flavour="mariadb",
         datadir="/dbmnt/mysql", files=[], config="/etc/hadb/my.cnf",
     )  # fmt: skip
     assert ret["result"] is True and "Nothing confines mariadb" in ret["comment"]
@@ -171,7 +171,7 @@ def test_rules_for_mysql_are_written_once() -> None:
     def permit(path: str, text: str, profile: str) -> None:
         facts["local"] = text
 
-    salt = {"dbnode.apparmor_facts": lambda flavour: dict(facts), "dbnode.apparmor_permit": permit}
+    salt = {"dbnode.apparmor_facts": lambda *_: dict(facts), "dbnode.apparmor_permit": permit}
     wanted = {"name": "x", "flavour": "mysql", "datadir": "/dbmnt/mysql", "files": ["/run/s"], "config": "/c"}
     assert _state("apparmor_permits", True, salt, **wanted)["result"] is None
     assert facts["local"] == ""
@@ -186,7 +186,7 @@ def test_a_profile_is_loaded_again_only_where_apparmor_is_enabled(
     module = load("_modules/dbnode.py", salt={"cmd.run_all": run_all})
     monkeypatch.setattr(module, "_APPARMOR", tmp_path)
     profile = tmp_path / "usr.sbin.mysqld"
-    profile.write_text("profile")
+    profile.write_text(profile := "/usr/sbin/mysqld {\n  #include <local/usr.sbin.mysqld>\n}\n")
     module.apparmor_permit(str(tmp_path / "local/usr.sbin.mysqld"), "rules", str(profile))
     assert run_all.asked == []  # type: ignore[attr-defined]
     (tmp_path / "profiles").touch()
@@ -218,11 +218,13 @@ def test_apparmor_s_files_are_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
     assert module.apparmor_facts("mysql") == {"enabled": False, "profiles": {}, "local": ""}
     (tmp_path / "local").mkdir()
     (tmp_path / "local/usr.sbin.mysqld").write_text("rules")
-    (tmp_path / "usr.sbin.mysqld").write_text("profile")
+    (tmp_path / "usr.sbin.mysqld").write_text(
+        profile := "/usr/sbin/mysqld {\n  #include <local/usr.sbin.mysqld>\n}\n"
+    )
     (tmp_path / "profiles").touch()
     assert module.apparmor_facts("mysql") == {
         "enabled": True,
-        "profiles": {"usr.sbin.mysqld": "profile"},
+        "profiles": {"usr.sbin.mysqld": profile},
         "local": "rules",
     }
 
@@ -266,7 +268,7 @@ class Files:
         self.faults, self.started = list(faults), []  # type: list[str], list[bool]
 
     def judge(
-        self, text: str, flavour: str, binary: str, settings: dict[str, Any], start: bool, path: str
+        self, text: str, flavour: str, binary: str, settings: dict[str, Any], start: bool, **_: str
     ) -> list[str]:
         assert (flavour, binary, settings) == ("mariadb", "/usr/sbin/mysqld", {"x": 1}) and "x = 1" in text
         self.started.append(start)

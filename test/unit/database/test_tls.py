@@ -39,7 +39,7 @@ def test_a_chain_to_the_ca_with_all_names_is_accepted(material):
         ({"key": SERVER.certificate}, "key: holds no private key"),
         ({"key": SERVER.key.replace("PRIVATE", "ENCRYPTED PRIVATE")}, "key: has a passphrase"),
         ({"ca": "-----BEGIN NOTHING"}, "ca: holds no certificate"),
-        ({"certificate": "nothing"}, "certificate: OpenSSL does not take it"),
+        ({"certificate": "nothing"}, "certificate: holds no certificate"),
     ],
 )
 def test_each_fault_is_named_once_and_without_the_key(wrong, told):

@@ -63,11 +63,6 @@ ssl_cert = /etc/mysql/cert.pem
     assert "ssl_ca = /dbmnt/ca.pem" in db_trial.text(CONFIG, "/run/t")
 
 
-def test_places_that_are_written_to_have_to_be_there() -> None:
-    assert db_trial.places(CONFIG, "/dbmnt") == {"log_bin": "/var/log/binlog", "tmpdir": "/scratch"}
-    assert db_trial.places(CONFIG)["slow_query_log_file"] == "/dbmnt/mysql"
-
-
 @pytest.mark.parametrize("flavour", ["mariadb", "mysql"])
 def test_a_trial_has_no_network_and_little_memory(flavour: str) -> None:
     argv = db_trial.start(flavour, "/usr/sbin/mysqld", "/run/t/my.cnf", "/run/t/init.sql", "")

@@ -36,6 +36,13 @@ class Node:
         self.drop_in.parent.mkdir()
         self.interfaces.write_text("auto lo\niface lo inet loopback\nsource /etc/network/interfaces.d/*\n")
         (self.drop_in.parent / "other").write_text("auto eth7\niface eth7 inet dhcp\n")
+        self.netplan, self.networkd = tmp_path / "netplan", tmp_path / "network"
+        for directory in (self.netplan, self.networkd):
+            directory.mkdir()
+        monkeypatch.setattr(self.module.heartbeat_networkd, "NETPLAN", str(self.netplan / "90-hadb.yaml"))
+        monkeypatch.setattr(self.module.heartbeat_networkd, "NETWORKD", str(self.networkd / "05-hadb"))
+        monkeypatch.setattr(self.module, "_NETWORKD_AT_BOOT", tmp_path / "enabled")
+        monkeypatch.setattr(self.module, "_CONFIGURED", 0)
         monkeypatch.setattr(self.module, "_INTERFACES", self.interfaces)
         monkeypatch.setattr(self.module.heartbeat_ifupdown, "PATH", str(self.drop_in))
         monkeypatch.setattr(self.module.salt.utils.path, "which", lambda name: f"/sbin/{name}")
@@ -53,7 +60,7 @@ def node(monkeypatch, tmp_path):
 
 def test_the_facts_name_links_routes_and_who_declares_an_interface(node):
     facts = node.module.facts()
-    assert facts["default_routes"] == ["eth0", "eth9"] and facts["file"] is None
+    assert facts["default_routes"] == ["eth0", "eth9"] and facts["files"] == {}
     assert facts["declared"]["eth7"].endswith("other") and facts["links"]
     assert facts["corosync_running"] is False
 
@@ -69,7 +76,7 @@ def test_a_network_that_is_not_ifupdown_s_is_refused(node, monkeypatch, tmp_path
     node.interfaces.unlink()
     with refused(
         Refused,
-        "this node's network is not managed by ifupdown. What to do: install ifupdown, or configure the direct cables by hand and set hadb:heartbeat:manage to false",
+        "this node's network is managed by none of ifupdown, Netplan and systemd-networkd. What to do: configure the direct cables by hand and set hadb:heartbeat:manage to false",
     ):
         node.module.facts()
 
@@ -107,8 +114,8 @@ def test_the_effects_run_what_they_say(node):
 
 def test_a_missing_program_is_an_error(node, monkeypatch):
     monkeypatch.setattr(node.module.salt.utils.path, "which", lambda name: None)
-    with refused(CommandFailed, "`ifup --force eth1` ended with exit code 127: ifup is not installed"):
-        node.module.up("eth1")
+    with refused(CommandFailed, "`ip link set dev eth1 up` ended with exit code 127: ip is not installed"):
+        node.module.link_up("eth1")
 
 
 @pytest.mark.parametrize(
@@ -165,8 +172,41 @@ def test_a_network_that_hadb_cannot_configure_is_found_before_anything_is_touche
     assert node.module.check(document()) == snapshot(
         [
             {
-                "found": "this node's network is not managed by ifupdown",
-                "remedy": "install ifupdown, or configure the direct cables by hand and set hadb:heartbeat:manage to false",
+                "found": "this node's network is managed by none of ifupdown, Netplan and systemd-networkd",
+                "remedy": "configure the direct cables by hand and set hadb:heartbeat:manage to false",
             }
         ]
     )
+
+
+def test_the_cables_go_to_what_configures_the_other_interfaces_and_then_stay_there(node, tmp_path):
+    (node.drop_in.parent / "other").unlink()
+    assert node.module.facts()["manager"] == "ifupdown"
+    (tmp_path / "enabled").symlink_to("/nowhere")
+    (node.networkd / "10-lan.network").write_text("[Match]\nName=eth0 eth5\n")
+    assert node.module.facts()["manager"] == "systemd-networkd"
+    (node.netplan / "50-cloud-init.yaml").write_text(
+        "network: {version: 2, ethernets: {all: {match: {name: vec*}}}}"
+    )
+    facts = node.module.facts()
+    assert facts["manager"] == "Netplan"
+    assert [Path(facts["declared"][name]).name for name in ("vec1", "eth5")] == [
+        "50-cloud-init.yaml",
+        "10-lan.network",
+    ]
+    node.drop_in.write_text("auto vec1\n")
+    assert node.module.facts()["manager"] == "ifupdown"
+
+
+def test_netplan_reads_its_file_before_it_counts_and_is_never_applied(node):
+    node.interfaces.unlink()
+    ours = node.netplan / "90-hadb.yaml"
+    node.module.write_file(str(ours), "network: {version: 2}\n")
+    node.module.up("cable")
+    node.module.down("cable")
+    assert ours.stat().st_mode & 0o777 == 0o600
+    assert [line.partition(" --root-dir")[0] for line in node.ran] == [
+        "netplan get", "netplan generate", "systemctl start systemd-networkd", "networkctl reload", "ip address flush dev cable",
+    ]  # fmt: skip
+    node.module.write_file(str(ours), "")
+    assert not ours.exists()

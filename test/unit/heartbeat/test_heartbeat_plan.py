@@ -8,10 +8,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 from inline_snapshot import snapshot
 
 from hadb_core.errors import Invalid, Refused
 from hadb_core.heartbeat import heartbeat_ifupdown as ifupdown
+from hadb_core.heartbeat.heartbeat_managers import MANAGERS
 from hadb_core.heartbeat.heartbeat_plan import plan, read_links
 from hadb_core.heartbeat.heartbeat_wanted import Interface, wanted
 from hadb_core.plan import Step
@@ -54,7 +56,11 @@ class Node:
         self.corosync_running = False
 
     def facts(self) -> dict[str, Any]:
-        return copy.deepcopy(vars(self))
+        return {
+            **copy.deepcopy(vars(self)),
+            "manager": "ifupdown",
+            "files": {ifupdown.PATH: self.file} if self.file else {},
+        }
 
     def do(self, step: Step) -> None:
         getattr(self, step.do)(**step.args)
@@ -360,7 +366,8 @@ def link_told(*addresses: str, **changed: Any) -> dict[str, Any]:
 
 def facts(*ours: Interface, running: bool = False, **links: Any) -> dict[str, Any]:
     return {
-        "file": ifupdown.render(ours) if ours else None,
+        "manager": "ifupdown",
+        "files": {ifupdown.PATH: ifupdown.render(ours)} if ours else {},
         "links": {"lo": link_told("127.0.0.1/8"), "vec0": link_told("10.20.0.11/24"), "vec1": link_told(), "vec2": link_told()} | links,
         "default_routes": ["vec0"], "declared": {"vec0": "/etc/network/interfaces"}, "corosync_running": running,
     }  # fmt: skip
@@ -425,7 +432,7 @@ def test_each_fixed_option_of_a_bond_that_is_otherwise_is_told() -> None:
 
 def test_two_links_on_a_blank_node_are_written_and_raised() -> None:
     text = ifupdown.render((ONE, TWO))
-    assert plan(facts(vec1=link_told()) | {"file": None}, (ONE, TWO)).steps == (
+    assert plan(facts(vec1=link_told()) | {"files": {}}, (ONE, TWO)).steps == (
         Step("write_file", ifupdown.PATH, None, {"vec1": "172.16.1.1/24", "vec2": "172.16.2.1/24"},
              {"path": ifupdown.PATH, "text": text}),
         Step("up", "interface vec1", "no address", "172.16.1.1/24", {"interface": "vec1"}),
@@ -587,3 +594,37 @@ def test_every_fault_of_the_settings_is_told(
     with pytest.raises(Invalid) as error:
         wanted(node, nodes, SETTINGS | changed)
     assert error.value.faults == tuple(faults)
+
+
+@pytest.mark.parametrize("manager", ["Netplan", "systemd-networkd"])
+def test_the_files_of_networkd_are_read_back_and_those_of_an_old_bond_go(manager: str) -> None:
+    known = Node().facts() | {"manager": manager}
+    written = {
+        step.args["path"]: step.args["text"]
+        for step in plan(known, as_bond()).steps
+        if step.do == "write_file"
+    }
+    assert {MANAGERS[manager].parse(text) for text in written.values()} == {as_bond()}
+    known |= {"files": written}
+    assert [step.do for step in plan(known, as_bond()).steps] == ["up"]
+    written |= {
+        step.args["path"]: step.args["text"]
+        for step in plan(known, as_links()).steps
+        if step.do == "write_file"
+    }
+    assert not any("bond" in text.lower() for text in written.values())
+
+
+def test_netplan_gets_a_bond_in_its_own_words() -> None:
+    (text,) = MANAGERS["Netplan"].render(as_bond()).values()
+    bond = yaml.safe_load(text)["network"]["bonds"]["bond1"]
+    assert bond["parameters"] == {
+        "mode": "active-backup",
+        "arp-interval": 200,
+        "arp-ip-targets": ["172.16.1.2"],
+    }
+    assert (bond["interfaces"], bond["addresses"], bond["ignore-carrier"]) == (
+        ["vec1", "vec2"],
+        ["172.16.1.1/24"],
+        True,
+    )

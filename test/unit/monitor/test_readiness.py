@@ -54,7 +54,7 @@ def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Node:
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
     # This machine's own disk and AppArmor are not the node's.
     monkeypatch.setattr(places, "space", lambda paths: [])
-    monkeypatch.setattr(places, "apparmor", lambda flavour: {"enabled": False, "profiles": {}, "local": ""})
+    monkeypatch.setattr(places, "apparmor", lambda *_, **__: {"enabled": False, "profiles": {}, "local": ""})
     return Node(tmp_path)
 
 

@@ -10,7 +10,7 @@ import pytest
 from inline_snapshot import snapshot
 
 from hadb_core.pacemaker.cib_status import status, stopped
-from hadb_core.status.standstill import best, failures, waits, where
+from hadb_core.status.standstill import best, failures, outdated, waits, where
 
 Real = Callable[[str], str]
 
@@ -179,3 +179,11 @@ def test_what_hadbs_own_watcher_reports_is_no_simulation(real: Real) -> None:
     assert "Simulated failure" in report
     (sentence,) = failures(status(report))
     assert sentence.endswith(": the server process has ended")
+
+
+def test_a_node_whose_pacemaker_is_too_old_is_told_to_upgrade():
+    sets = {"db1": "3.16.2", "db2": "3.20.0"}
+    assert "upgrade this node" in outdated("db1", sets).remedy
+    assert outdated("db2", sets) is None
+    assert outdated("db1", {"db1": "3.20.0", "db2": "3.20.1"}) is None
+    assert outdated("db1", {"db1": {"error": "no pacemakerd"}, "db2": "3.20.0"}) is None
