@@ -15,9 +15,9 @@ from typing import Any
 from pages import filled
 
 from hadblab import bmc, topology_file
-from scenario.faults import faults_quorum, faults_secured
+from scenario.faults import faults_quorum, faults_secured, faults_ubuntu
 from scenario.formula import pillars
-from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR
+from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR, Lab
 from scenario.results import BUILD
 from scenario.scenario import Scenario
 
@@ -50,6 +50,8 @@ class Site:
         What it goes through after the power cut and the frozen node.
     environment
         Salt's, in which the master has formula and pillar.
+    prepared, checked
+        What is done to its blank nodes, and what has to hold at the end.
     """
 
     name: str
@@ -62,6 +64,8 @@ class Site:
     build: float = ORCHESTRATION_SECONDS
     more: tuple[Scenario, ...] = ()
     environment: str = "base"
+    prepared: Callable[[Lab], None] = lambda _lab: None
+    checked: Callable[[Lab], None] = lambda _lab: None
 
 
 @dataclass(frozen=True)
@@ -160,6 +164,10 @@ def _of_nodes(key: str, value: Callable[[int, str], Any]) -> dict[str, Any]:
     return {f"hadb:nodes:{node}:{key}": value(number, node) for number, node in enumerate(NODES, 1)}
 
 
+_BOND = {
+    "hadb:heartbeat": {"interfaces": ["vec1", "vec2"], "mode": "bond", "bond": {"mode": "active-backup"}},
+    **_of_nodes("links", lambda number, _: [f"172.16.1.{number}"]),
+}
 SITES = (
     Site("lab", "the lab's own: two cables, IPMI, MariaDB"),
     Site("redfish", "BMCs that speak Redfish", _speak_redfish, {
@@ -188,10 +196,10 @@ SITES = (
         "hadb:vips:nova": {"address": "2001:db8:20::50", "prefix_length": 64, "interface": "vec0"},
         **_of_nodes("links", lambda number, _: [f"fd00:0:0:{cable}::{number}" for cable in (_FIRST, _SECOND)]),
     }),
-    Site("bond", "a bond of both heartbeat cables", pillar={
-        "hadb:heartbeat": {"interfaces": ["vec1", "vec2"], "mode": "bond", "bond": {"mode": "active-backup"}},
-        **_of_nodes("links", lambda number, _: [f"172.16.1.{number}"]),
-    }),
+    Site("bond", "a bond of both heartbeat cables", pillar=_BOND),
+    Site("networkd", "a bond by systemd-networkd, and no ifupdown", pillar=_BOND, prepared=faults_ubuntu.with_networkd),
+    Site("netplan", "Netplan, AppArmor enforced, encryption at rest, a vendor's `multipath.conf`", pillar=faults_ubuntu.PILLAR,
+         more=faults_ubuntu.SCENARIOS, prepared=faults_ubuntu.as_ubuntu, checked=faults_ubuntu.is_as_it_was_given),
     Site("secured", "TLS, ed25519, XFS with the data right in `/var/lib/mysql`, the Salt environment `prod`", pillar={
         faults_secured.KEY: faults_secured.TLS,
         "hadb:database:accounts:glance:tls": True, "hadb:database:accounts:glance:plugin": "ed25519",

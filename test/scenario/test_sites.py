@@ -40,6 +40,7 @@ _COULD_TAKE_OVER = (
 def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], code: str) -> None:
     folder, lab = sites.RESULTS / site.name, _blank(site)
     try:
+        site.prepared(lab)
         if site.environment == "base":
             build(lab, site.build)
         else:
@@ -66,6 +67,7 @@ def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], co
         sites.write(Played(site.name, outages, findings, again, code, took))
         assert not findings, "\n" + "\n".join(findings)
         assert again, told
+        site.checked(lab)
     finally:
         down(lab)
 

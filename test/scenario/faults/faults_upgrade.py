@@ -9,10 +9,13 @@ from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
 
 _NAME = "hadb-probe"
+# What an update of Salt does to the job that has asked for it.
+_AS_SALT = "systemctl kill --signal=KILL salt-minion; systemctl restart salt-minion"
 # The node's own repository gets a newer version of a package that is installed.
 _OFFER = f"""set -e; cd "$(mktemp -d)"; mkdir -p root/DEBIAN
 for version in 1 2; do
     printf 'Package: {_NAME}\\nVersion: %s\\nArchitecture: all\\nMaintainer: lab\\nDescription: probe\\n' $version >root/DEBIAN/control
+    [ $version = 1 ] || {{ printf '#!/bin/sh\\n{_AS_SALT}\\n' >root/DEBIAN/postinst; chmod 755 root/DEBIAN/postinst; }}
     dpkg-deb --build root {_NAME}-$version.deb
 done
 dpkg --install {_NAME}-1.deb
