@@ -7,7 +7,6 @@ from __future__ import annotations
 from dataclasses import asdict, replace
 from typing import Any
 
-from hadb_core import files as node_files
 from hadb_core.database import db_apparmor, db_config, db_directories, db_node, db_paths
 from hadb_core.effects import server_paths
 from hadb_core.errors import Invalid, NotReady
@@ -110,10 +109,9 @@ def directories_present(
             - settings: {tmpdir: /var/tmp/mysql}
     """
     told = db_config.named(settings, datadir=datadir, socket=socket, pid_file=pid_file, log_error=error_log)
-    uses = db_directories.local(told, name)
 
     def plan() -> Plan:
-        rules = node_files.read(db_directories.TMPFILES)
+        rules, uses = __salt__["dbnode.read"](db_directories.TMPFILES), db_directories.local(told, name)
         return db_directories.plan(uses, server_paths.entries(uses), user, group, rules)
 
     return converge(
@@ -164,10 +162,10 @@ def apparmor_permits(
             - files: [/run/mysqld/mysqld.sock]
             - config: /etc/hadb/my.cnf
     """
-    rules = db_apparmor.rules(datadir, files, config, backups, tls, db_config.named(settings or {}))
 
     def plan() -> Plan:
         facts = __salt__["dbnode.apparmor_facts"](flavour, binary)
+        rules = db_apparmor.rules(datadir, files, config, backups, tls, db_config.named(settings or {}))
         wanted = db_apparmor.override(flavour, rules, facts["profiles"], facts["local"])
         if wanted is None:
             return Plan(remarks=(f"Nothing confines {flavour} on this node.",))

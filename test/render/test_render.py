@@ -45,7 +45,9 @@ def test_how_a_site_wants_jinja_to_treat_blanks_changes_nothing(minion):
 def test_the_package_has_its_way_with_the_server_s_directories_first(minion):
     """Also where `state_auto_order: False` leaves the order to requisites."""
     low = minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", "hadb.database.runtime")
-    assert [one["require"] for one in low if one["fun"] == "directory"] == [[{"sls": "hadb.package"}]] * 2
+    assert [one["require"] for one in low if one["fun"] == "directories_present"] == [
+        [{"sls": "hadb.package"}]
+    ]
 
 
 def test_a_node_s_own_names_of_its_interfaces_reach_cables_agents_and_fitness(minion):

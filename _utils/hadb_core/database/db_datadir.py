@@ -83,8 +83,8 @@ def mounted(mountinfo: str, mount_point: str) -> bool:
 def flavour_in(place: Place) -> str:
     """Return the flavour of the instance there, ``""`` if there is none."""
     for flavour, sign in SIGNS.items():
-        # Not by ibdata1, which may have another name and place.
-        if sign in place.signs:
+        # In an instance that hadb has made, the settings may give ibdata1 another name and place.
+        if sign in place.signs and {"ibdata1", MARKER, PARTIAL} & set(place.entries or ()):
             return flavour
     return ""
 

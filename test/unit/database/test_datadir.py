@@ -242,6 +242,7 @@ def test_mount_points_are_the_fifth_field_of_a_whole_line_and_escaped() -> None:
         (["ibdata1"], ["mysql/global_priv.frm"], "mariadb"),
         (["ibdata1"], ["mysql.ibd", "mysql/global_priv.frm"], "mariadb"),
         (["ibdata1"], [], ""),
+        ([".hadb-instance"], ["mysql.ibd"], "mysql"),
         (["x"], ["mysql.ibd"], ""),
         (None, ["mysql.ibd"], ""),
     ],

@@ -18,6 +18,7 @@ from support import load
 CONFIG = """[mysqld]
 user = {user}
 datadir = {data}
+socket = {data}/socket
 innodb_buffer_pool_size = 32M
 max_conections = 500
 sql_mode = FOO

@@ -170,6 +170,7 @@ def test_every_reason_is_told_at_once(tmp_path: Path, salt: dict[str, Any]) -> N
     )
     (tmp_path / "my.cnf").unlink()
     salt["dbnode.identities"] = lambda _wanted: {"users": {}, "groups": {}}
+    salt["dbnode.apparmor_facts"] = lambda *_: {"enabled": True, "profiles": {"mysqld": ""}, "local": ""}
     found = [
         reason["found"].replace(str(tmp_path), "") for reason in unfit(_document(tmp_path, flavour="mysql"))
     ]

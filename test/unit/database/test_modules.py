@@ -186,7 +186,7 @@ def test_a_profile_is_loaded_again_only_where_apparmor_is_enabled(
     module = load("_modules/dbnode.py", salt={"cmd.run_all": run_all})
     monkeypatch.setattr(module, "_APPARMOR", tmp_path)
     profile = tmp_path / "usr.sbin.mysqld"
-    profile.write_text(profile := "/usr/sbin/mysqld {\n  #include <local/usr.sbin.mysqld>\n}\n")
+    profile.write_text("profile")
     module.apparmor_permit(str(tmp_path / "local/usr.sbin.mysqld"), "rules", str(profile))
     assert run_all.asked == []  # type: ignore[attr-defined]
     (tmp_path / "profiles").touch()
