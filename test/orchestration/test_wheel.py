@@ -71,7 +71,8 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def machine(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Machine:
     """A machine on which the wheel was installed and the manual's step was typed."""
     machine = Machine(tmp_path_factory.mktemp("machine"))
-    machine.run(machine.python, "-m", "pip", "install", "--no-index", "--no-compile", wheel)
+    # The tests' Salt lacks timelib, which pip would want to fetch.
+    machine.run(machine.python, "-m", "pip", "install", "--no-index", "--no-deps", "--no-compile", wheel)
     step = packaged.master_step(f"{machine.python} -m pip")
     step = step.replace("/etc/salt", f"{machine.home}/etc").replace("/srv", f"{machine.home}/srv")
     machine.run("sh", "-c", step.replace("systemctl", ":"))
