@@ -19,7 +19,7 @@ MISTAKES: dict[str, dict[str, Any]] = {
     "no such character set": {"character-set-server": "nosuch"},
     "no such page size": {"innodb_page_size": 5000},
     "no such certificate": {"ssl_cert": "/nosuch.pem"},
-    "no such directory": {"log_bin": "/nosuch/bin"},
+    "no such directory": {"log_bin": "/no/such/bin"},
 }
 
 
