@@ -57,8 +57,8 @@ def plan(
     tmpfiles
         The text of :data:`TMPFILES`.
     """
-    steps, rules, first = [], [], {one.directory: one for one in reversed(uses)}
-    for directory, use in sorted(first.items()):
+    steps, rules = [], []
+    for directory, use in sorted(_first_uses(uses).items()):
         found, wanted = there.get(directory), _wanted(use, user, group)
         is_ours = found is None or is_own(directory)
         # Who may look at temporary files is the site's choice.
@@ -82,7 +82,7 @@ def plan(
 
 def taken(uses: Sequence[Use], there: Mapping[str, Entry], user: str) -> Iterator[Finding]:
     """Yield the directories of others that belong to the server's account; releases before 1.1 gave them to it."""
-    for directory, use in {one.directory: one for one in reversed(uses)}.items():
+    for directory, use in _first_uses(uses).items():
         found = there.get(directory)
         is_shared = directory in _OF_THE_SYSTEM or (found and found.has_strangers and not is_own(directory))
         if found and found.owner == user and is_shared:
@@ -96,6 +96,11 @@ def taken(uses: Sequence[Use], there: Mapping[str, Entry], user: str) -> Iterato
                 if can_stay
                 else f"move {posixpath.basename(use.path)} to /run/mysqld in the pillar, then {back}",
             )
+
+
+def _first_uses(uses: Sequence[Use]) -> dict[str, Use]:
+    """Return for each directory the use that decides about it: of several, the first."""
+    return {one.directory: one for one in reversed(uses)}
 
 
 def _wanted(use: Use, user: str, group: str) -> Entry:
