@@ -33,7 +33,6 @@ _RUNNING = pathlib.Path("/run/systemd/system")  # exists while systemd runs, sd_
 _OF_PACEMAKER = "50-pacemaker.conf"
 _UNITS = pathlib.Path("/etc/systemd/system")
 _APPARMOR = places.KERNEL
-_CERTIFICATES = ("ssl_cert", "ssl_ca")
 _SOCKETS = ("/proc/net/tcp", "/proc/net/tcp6")
 
 
@@ -307,10 +306,11 @@ def certificates(config: str) -> dict[str, str]:
         salt '*' dbnode.certificates /etc/hadb/my.cnf
     """
     return {
-        name: _certificate(path).issuer.rfc4514_string()
+        name: _certificate(str(path)).issuer.rfc4514_string()
         if name == "ssl_cert"
-        else hashlib.sha256(Path(path).read_bytes()).hexdigest()
-        for name, path in _certificates(files.read(config) or "")
+        else hashlib.sha256(path.read_bytes()).hexdigest()
+        for name, path in expiry.files_of(server_paths.configured(config)).items()
+        if path.is_file()
     }
 
 
@@ -390,13 +390,6 @@ def _collation(database: dict[str, Any]) -> Iterator[Finding]:
             )
             facts = db_facts.content("mariadb", rows, lambda *_: None)
             yield from (finding("collation", remark, "") for remark in db_content.collations(facts))
-
-
-def _certificates(text: str) -> Iterator[tuple[str, str]]:
-    """Yield setting and file of each certificate that an option file names and that is there."""
-    for name, value in db_config.of_server(text).items():
-        if name in _CERTIFICATES and Path(value).is_file():
-            yield name, value
 
 
 def _certificate(path: str) -> Any:

@@ -181,8 +181,7 @@ def _peer_port(settings: Settings) -> str:
 
 def _paths(settings: Settings) -> dict[str, Any]:
     """Return the paths that the pair's server has already, and what tells the files that it reads from others."""
-    wanted = db_config.of_server(db_config.of_document(settings))
-    read = db_paths.shared_files(wanted, settings["storage"]["filesystem"]["mount_point"])
+    read = db_paths.shared_files(db_config.wanted(settings), settings["storage"]["filesystem"]["mount_point"])
     there = server_paths.in_force(settings["database"]["config_file"])
     return {"paths": [one.path for one in there], "digests": server_paths.digests(read)}
 

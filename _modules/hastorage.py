@@ -225,28 +225,14 @@ def check_multipath_conf(path, content):
     multipath_site.check(said.err, said.out, str(path), content, drop_ins)
 
 
-def carry_over(content):
-    """
-    Internal. Write what goes on counting of a site's own multipath.conf to /etc/multipath/conf.d.
-
-    content
-        All that the file shall hold.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt '*' hastorage.carry_over 'devices {}'
-    """
-    files.replace(multipath_carried.PATH, content)
-
-
-def write_multipath_conf(path, content):
+def write_multipath_conf(path, content, carried=""):
     """
     Internal. Replace multipath.conf, after multipath itself has read the new one, and let a running multipathd read it.
 
     path, content
         ``/etc/multipath.conf`` and all that it shall hold. ``Refused`` as by ``check_multipath_conf``; then nothing is changed.
+    carried
+        The site's own settings from the file that is replaced. They go to a drop-in in ``/etc/multipath/conf.d``.
 
     CLI Example:
 
@@ -257,9 +243,13 @@ def write_multipath_conf(path, content):
     first = files.read(path) is None
     if first:
         files.replace(path, "")  # the trial needs something in whose place to show the new one
+    if carried:
+        files.replace(multipath_carried.PATH, carried)
     try:
         check_multipath_conf(path, content)
     except HadbError:
+        if carried:
+            Path(multipath_carried.PATH).unlink()
         if first:
             Path(path).unlink()
         raise

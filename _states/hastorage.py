@@ -3,6 +3,7 @@
 Nothing here writes to a LUN, activates a volume, or takes a map from somebody who uses it.
 """
 
+import dataclasses
 import socket
 
 import salt.utils.path
@@ -72,8 +73,10 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         steps = _file_steps(_MULTIPATH_CONF, content, "write_multipath_conf",
                             initramfs=__salt__["hastorage.text"](_MULTIPATH_HOOK) is not None)
         theirs = __salt__["hastorage.text"](_MULTIPATH_CONF) or ""
+        remarks = []
         if not theirs.startswith(MANAGED) and (carried := multipath_carried.carried(theirs, shared)):
-            steps.insert(0, Step("carry_over", multipath_carried.PATH, None, carried, {"content": carried}))
+            steps[0] = dataclasses.replace(steps[0], args={**steps[0].args, "carried": carried})
+            remarks.append(f"the site's own settings in {_MULTIPATH_CONF} move to {multipath_carried.PATH}")
         # On a blank node the package starts and enables it.
         if salt.utils.path.which("multipathd") and not (
             __salt__["hadb_unit.well"]("multipathd", running=True)
@@ -87,7 +90,7 @@ def multipath_configured(name, luns, settings, cluster_name=""):
             for lun in seen if not lun["multipath"]
         ]
         unseen = sorted(set(shared) - {lun["wwid"] for lun in seen})
-        return Plan(tuple(steps), tuple(f"this node does not see LUN {wwid}" for wwid in unseen))
+        return Plan(tuple(steps), (*remarks, *(f"this node does not see LUN {wwid}" for wwid in unseen)))
 
     return _converge(name, plan, "The shared LUNs have their multipath maps")
 

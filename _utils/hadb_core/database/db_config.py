@@ -230,3 +230,8 @@ def _of_flavour(flavour: str) -> dict[str, str]:
 def _translated(flavour: str, name: str) -> str:
     # One name in the pillar for the redo log's size; MySQL 8.0.30 renamed it.
     return "innodb_redo_log_capacity" if (flavour, name) == ("mysql", "innodb_log_file_size") else name
+
+
+def wanted(document: Mapping[str, Any]) -> dict[str, str]:
+    """Return the settings of ``[mysqld]`` in the option file that the pillar describes."""
+    return of_server(of_document(document))

@@ -66,11 +66,16 @@ def space(paths: list[str]) -> list[dict[str, Any]]:
     return list(found.values())
 
 
+def server_program(binary: str) -> str:
+    """Return the program that the agent starts for ``hadb:database:binary``, or ``""`` if it is not installed."""
+    # MariaDB's own packages install the program under the name mariadbd alone.
+    names = (binary, f"{binary.removesuffix('mysqld')}mariadbd")
+    return next((name for name in names if os.access(name, os.X_OK)), "")
+
+
 def apparmor(flavour: str, kernel: Path = KERNEL, binary: str = "/usr/sbin/mysqld") -> dict[str, Any]:
     """Return what ``dbnode.apparmor_facts`` does."""
-    # MariaDB's own packages install the program under the name mariadbd alone.
-    names = (Path(binary), Path(f"{binary.removesuffix('mysqld')}mariadbd"))
-    program = next((one.resolve() for one in names if one.exists()), names[0])
+    program = Path(server_program(binary) or binary).resolve()
     directory = Path(db_apparmor.DIRECTORY)
     profile = _confining(directory, str(program), files.changed(directory))
     profiles = {profile.name: files.text(profile)} if profile else {}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import grp
 import hashlib
 import os
@@ -26,7 +27,11 @@ ABSENT = "absent"
 
 def configured(config: str) -> dict[str, str]:
     """Return the settings of ``[mysqld]`` in an option file; none where there is no such file."""
-    return db_config.of_server(files.read(config) or "")
+    return dict(_parsed(files.read(config) or ""))
+
+
+# Several checks of the monitor ask every few seconds.
+_parsed = functools.lru_cache(maxsize=1)(db_config.of_server)
 
 
 def is_made(datadir: Path) -> bool:

@@ -87,7 +87,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     told = {node: system for node, system in _systems(facts) if not is_error(system)}
     examples = sorted({key for system in told.values() for key in system.get("placeholders", ())})
     found = [f"{key}: is still an example's, which everybody knows; write a secret of your own" for key in examples]
-    found += db_paths.remarks(_server(document), document["storage"]["filesystem"]["mount_point"])
+    found += db_paths.remarks(db_config.wanted(document), document["storage"]["filesystem"]["mount_point"])
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
         f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
@@ -392,17 +392,13 @@ def _settings(document: Document, facts: Facts) -> Iterator[Finding]:
         yield Finding(nodes[0] if len(nodes) == 1 else "cluster", "settings", "", fault, "")
 
 
-def _server(document: Document) -> dict[str, str]:
-    return db_config.of_server(db_config.of_document(document))
-
-
 def _paths(document: Document, facts: Facts) -> Iterator[Finding]:
     """What a pair has already is the status's to name: it must not keep anybody from upgrading or repairing it."""
     told = [system for _, system in _systems(facts)]
     if len(told) < len(document["nodes"]):
         return
     database, mount_point = document["database"], document["storage"]["filesystem"]["mount_point"]
-    settings, in_force = _server(document), {path for system in told for path in system.get("paths", ())}
+    settings, in_force = db_config.wanted(document), {path for system in told for path in system.get("paths", ())}
     keys = db_config.keys(database["flavour"], database["settings"])
     for one in db_paths.misplaced(settings, mount_point):
         if one.path not in in_force:

@@ -121,9 +121,7 @@ class Readiness:
     def _server(self) -> Iterator[Finding]:
         database = self._needs.database
         binary, config, user = database["binary"], database["config_file"], database["user"]
-        # MariaDB's own packages install the program under the name mariadbd alone.
-        names = (binary, f"{binary.removesuffix('mysqld')}mariadbd")
-        program = next((name for name in names if os.access(name, os.X_OK)), "")
+        program = places.server_program(binary)
         if not program:
             found = f"the database server {binary} is not installed"
         elif _uid(user["name"]) != user["uid"]:
@@ -165,10 +163,8 @@ class Readiness:
         return ""
 
     def _paths(self) -> Iterator[Finding]:
-        settings, point = (
-            server_paths.configured(self._needs.database["config_file"]),
-            self._needs.mount_point,
-        )
+        settings = server_paths.configured(self._needs.database["config_file"])
+        point = self._needs.mount_point
         # The agent makes the directories of socket and pid file, and the server goes on without a log.
         written = (
             one

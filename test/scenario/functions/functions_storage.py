@@ -90,8 +90,6 @@ WRITE = (
     Call("hastorage.start_multipathd", PASSIVE, {}, lambda a, k: a is None,
          before="systemctl -q disable multipathd.service; systemctl -q stop multipathd.service 2>/dev/null",
          shows="systemctl -q is-active multipathd.service && systemctl -q is-enabled multipathd.service"),
-    Call("hastorage.carry_over", PASSIVE, {"content": "defaults {\n\tmax_fds 4321\n}\n"}, lambda a, k: a is None,
-         shows="multipath -t | grep -q 'max_fds 4321'", undo="rm /etc/multipath/conf.d/00-before-hadb.conf"),
     Call("hastorage.write_multipath_conf", PASSIVE, lambda k: _multipath(k, SPARE), lambda a, k: a is None,
          shows="grep -q $SPARE /etc/multipath.conf"),
     Call("hastorage.make_map", PASSIVE, {"wwid": SPARE}, lambda a, k: a is None, shows="[ -b $LUN ]"),
