@@ -71,6 +71,8 @@ def remote_client(program: str, host: str, port: int, seconds: int, sql: str) ->
         f"--host={host}",
         f"--port={port}",
         f"--connect-timeout={seconds}",
+        # TLS if the server offers it. Since 11.4 this client would refuse one that does not, such as 10.11.
+        *(["--skip-ssl-verify-server-cert"] if program.endswith("mariadb") else []),
         "--batch",
         "--raw",
         "--skip-column-names",

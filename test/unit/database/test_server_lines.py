@@ -49,3 +49,7 @@ def test_what_a_client_said_keeps_every_error_line_and_hides_stored_passwords() 
     err = "ERROR 1 (x): near '*94BDCEBE19083CE2'\nnoise\nERROR 2 (y): 0x2441243030 and 0x24"
     assert db_server.said(err) == "ERROR 1 (x): near '(hidden)'\nERROR 2 (y): (hidden) and 0x24"
     assert db_server.said("Killed\n") == snapshot("the client gave no error message")
+
+
+def test_a_client_of_11_8_does_not_insist_on_tls_which_a_server_of_10_11_lacks() -> None:
+    assert "--skip-ssl-verify-server-cert" in db_server.remote_client("mariadb", "10.20.0.50", 3306, 5, "")
