@@ -13,6 +13,7 @@ STEPS  := $(PYTHON) test/steps.py
 CHECK  := venv style types unit-new
 HARNESS := test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 PRODUCT := _beacons _modules _output _states _runners _utils
+FIGURES = PYTHONPATH=_utils:test/lab:test $(PY) -m manual_figures
 # test/steps.py reads each target's report.
 REPORT  = -q --junit-xml=build/$@.xml
 
@@ -53,7 +54,7 @@ style: venv
 	$(VENV)/bin/ruff check $(PRODUCT) test tools
 	files=$$(test/newer layout) && $(VENV)/bin/ruff format --check $$files
 	files=$$(test/newer sls) && $(VENV)/bin/salt-lint -x 205 $$files
-	$(VENV)/bin/yamllint -c .yamllint pillar.example hadb/parameters FORMULA kitchen.yml .github .pre-commit-config.yaml
+	$(VENV)/bin/yamllint -c .yamllint pillar.example hadb/parameters FORMULA kitchen.yml mkdocs.yml .github .pre-commit-config.yaml
 	$(VENV)/bin/vermin --quiet --no-tips --violations --target=3.10- $(PRODUCT)
 
 # One folder at a time: a module and a state of the same name are two files to Salt and one to the type checker.
@@ -148,7 +149,7 @@ upgrade: setup ## clusters that earlier releases built get today's formula, and 
 upgrade-older: setup
 	DISTRO=debian12 SALT=3006.24 $(VENV)/bin/pytest $(REPORT) test/scenario -m upgrade
 
-sites: setup ## build and break sites that differ from the lab's own, and write their table in docs/performance.md. SITES='lan or bond' for some
+sites: setup ## build and break sites that differ from the lab's own, and write their table in test/results. SITES='lan or bond' for some
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m sites $(if $(SITES),-k '$(SITES)'); \
 	    code=$$?; PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.sites && exit $$code
 
@@ -158,30 +159,34 @@ chaos: setup ## random faults, also two at once, while a client writes. SEED=n C
 controls: setup ## break one setting after the other: does the suite go red for it? an hour; CONTROLS=a,b for some
 	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.controls $(if $(CONTROLS),--only $(CONTROLS))
 
-reliability: venv ## put the figures of the last faults, controls and chaos into docs/reliability.md
+reliability: venv ## keep the results of the last faults, controls and chaos in test/results, and update the manual's figures
 	PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.figures
+	$(FIGURES)
 
 bench: setup $(NOVA)/.ready ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m RESUME=1
 	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
 
-pairs: venv ## what many pairs cost one master, into docs/performance.md; no lab. PAIRS=n
+pairs: venv ## what many pairs cost one master, into test/results; no lab. PAIRS=n
 	PYTHONPATH=_utils:test/lab:test $(PY) -m bench.pairs $(PAIRS)
 
-replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into docs/performance.md; no lab. COMMITS=n
+replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into test/results; no lab. COMMITS=n
 	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m bench.replay $(COMMITS)
 
-performance: venv ## put the figures and the plot of the last bench into docs/performance.md
+performance: venv ## keep the results of the last bench in test/results, and update the manual's figures
 	PYTHONPATH=_utils:test/lab:test $(PY) -m bench --document
+	$(FIGURES)
 
 mutants: venv ## change the core in small ways: does a test notice? hours; restartable; MODULES='plan duty' for some
 	$(VENV)/bin/pip install --quiet --disable-pip-version-check -r test/requirements-mutants.txt
 	$(PY) tools/mutants.py $(MODULES)
 
-docs: venv ## make docs/reference from the docstrings, docs/pillar.md and docs/pillar.schema.json from the pillar contract
+docs: venv ## write the generated pages, then build the manual as a site with search in build/site
 	$(PY) tools/reference.py
 	$(PY) tools/pillar_doc.py > docs/pillar.md
 	$(PY) tools/pillar_schema.py > docs/pillar.schema.json
 	$(PY) tools/version.py
+	$(FIGURES)
+	$(VENV)/bin/mkdocs build --strict
 
 down: ## take the lab down
 	$(LAB) down

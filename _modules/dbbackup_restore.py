@@ -249,7 +249,7 @@ def _set_passwords(accounts: Sequence[str]) -> list[str]:
 
 def _refuse_stopped(socket: str) -> None:
     if not __salt__["dbinstance.ping"](socket):
-        raise Refused("the database does not run on this node", "`salt-run hadb.status` says where it does")
+        raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
 
 
 def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
@@ -287,7 +287,7 @@ def _consent(tables: dict[str, list[str]] | None, replace: bool, test: bool) -> 
     found = (
         f"the database holds {listed}"
         if tables
-        else "the database does not run, so nobody knows what it holds"
+        else "the database is not running, so its contents are unknown"
     )
     refusal = Refused(found, "replace=True puts the backup in its place, and keeps the old data")
     if not test:

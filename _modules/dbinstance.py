@@ -37,7 +37,7 @@ __virtualname__ = "dbinstance"
 SOCKET = "/run/mysqld/mysqld.sock"
 CONFIG = "/etc/hadb/my.cnf"
 _SECONDS_TO_INITIALISE = 600  # 4 s on an idle lab node; a busy SAN is slower
-_SECONDS_TO_START = 300  # crash recovery of a 96 MiB redo log took seconds; reliability.md 1 has slower ones
+_SECONDS_TO_START = 300  # crash recovery of a 96 MiB redo log took seconds; decision 0022 has slower ones
 _SECONDS_TO_STOP = 120  # what the cluster's own stop operation gets
 _LOG = 65536  # bytes of the server's log that tell whether its disk is full
 
@@ -230,7 +230,7 @@ def serve(
         return socket
     if (pid := _pid_in(pid_file)) and _name(pid) in db_server.NAMES:
         raise Refused(f"process {pid} of {pid_file} does not answer on {socket}",
-                      "it starts, recovers or hangs: wait, or see the error log")
+                      "it is starting, recovering or hung: wait, or see the error log")
     if _cluster_manages(datadir):
         raise Refused("the cluster manages the database, and it does not run on this node",
                       "run this where it runs, or start it: crm resource start")

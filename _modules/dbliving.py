@@ -86,7 +86,7 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
     living = server([point])
     if not living:
         raise Refused(
-            f"no server runs with its data in {point}", "correct hadb:storage:filesystem:mount_point"
+            f"no server is running with its data in {point}", "correct hadb:storage:filesystem:mount_point"
         )
     if living["flavour"] != database["flavour"]:
         return items.by_fate([items.refused("server", living["flavour"], "correct hadb:database:flavour")])

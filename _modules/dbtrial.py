@@ -135,7 +135,7 @@ def variables(document: dict[str, Any]) -> dict[str, str]:
                 "correct hadb:database:settings",
             )
         if not (found := db_trial.variables(untrusted.text(file))):
-            raise Unreadable("the trial server", "it has started, and has not told its variables")
+            raise Unreadable("the trial server", "it started, but did not report its variables")
         return found
 
 

@@ -319,7 +319,7 @@ def lacking():
     if not cluster["running"]:
         missing.append("Pacemaker does not run here")
     elif not configured:
-        missing.append("the database is not in the cluster's configuration, which hadb.orch brings in")
+        missing.append("the database is not in the cluster's configuration, which hadb.orch adds")
     return missing
 
 

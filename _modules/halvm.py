@@ -169,7 +169,7 @@ def _shapes(known, wwids):
     udev = block_devices.parse_udev(told.out)
     silent = [name for name in disks if name not in udev and Path(_BLOCK, name).exists()]
     if silent:
-        raise Unreadable("udevadm", f"it does not tell of {', '.join(silent)}: {told.err}")
+        raise Unreadable("udevadm", f"it does not report {', '.join(silent)}: {told.err}")
     return block_devices.group(known, udev, None if wwids is None else block_devices.listed(wwids))
 
 

@@ -222,7 +222,7 @@ def enlarge_partition(wwid: str, vg: str) -> None:
     """
     found = __salt__["halvm.luns"]([wwid])
     if not found or stage(found[0], vg) is not Stage.MEMBER or len(found[0]["partitions"]) != 1:
-        raise Refused(f"LUN {wwid} has not one partition that is a physical volume of {vg}", "run this again")
+        raise Refused(f"LUN {wwid} has no partition that is a physical volume of {vg}", "run this again")
     number = str(found[0]["partitions"][0]["number"])
     # `--fix` moves the table's copy to the new end.
     _run("parted", "--script", "--fix", found[0]["device"], "resizepart", number, "100%")

@@ -133,7 +133,7 @@ def power(address: str, action: str | bool, test: bool = False) -> dict[str, str
         # Salt reads a command line as YAML, where these two words are booleans.
         action = "on" if action else "off"
     if action not in _ACTIONS:
-        raise Refused(f"{action!r} is no power action", f"one of {', '.join(_ACTIONS)}")
+        raise Refused(f"{action!r} is not a power action", f"one of {', '.join(_ACTIONS)}")
     account = _account(address)
     if test:
         return {"would": f"send `chassis power {action}` to {address}"}
@@ -344,9 +344,9 @@ def _take_back(
     if failure:
         raise failure
     raise NotProven(
-        done, "it does not let the new password in; the old one counts as before",
+        done, "it rejects the new password; the old one still works",
         f"choose one of at most {ipmi_passwords.SHORT} characters" if len(new["password"]) > ipmi_passwords.SHORT
-        else "look at the BMC's rules for passwords in its web page",
+        else "check the password rules in the BMC's web interface",
     )  # fmt: skip
 
 
@@ -425,7 +425,7 @@ def _ask(
 ) -> Result:
     """Run ipmitool; ``within`` so many seconds, or it ends with the code of timeout(1)."""
     if "system" in account:
-        raise Refused(f"`ipmitool {' '.join(words[:2])}` needs IPMI, and this site's BMCs are asked over Redfish", "use the BMC's web page")
+        raise Refused(f"`ipmitool {' '.join(words[:2])}` needs IPMI, and this site's BMCs use Redfish", "use the BMC's web interface")
     if not salt.utils.path.which("ipmitool"):
         raise CommandFailed(["ipmitool", *words], _NOT_INSTALLED, err="ipmitool is not installed")
     with _private_file(account["password"]) as file:

@@ -125,7 +125,7 @@ def adopt(document: Mapping[str, Any]) -> None:
     then = __salt__["pacemaker.simulate"](maintenance=False)
     if then["interrupted"] or then["fenced"]:
         raise HadbError(
-            f"Pacemaker would interrupt {', '.join([*then['interrupted'], *then['fenced']])} when maintenance ends, so it goes on. "
+            f"Pacemaker would interrupt {', '.join([*then['interrupted'], *then['fenced']])} when maintenance ends, so maintenance stays on. "
             "The database runs, but no failover is possible. What to do: `crm_mon -1r` shows what is found where; fix it and run "
             f"this again, or go back: `cibadmin --replace --xml-file {_UNDER_WAY}`"
         )
@@ -144,7 +144,7 @@ def _wait_found(service: tuple[str, ...]) -> None:
         if time.monotonic() > deadline:
             told = ", ".join(f"{name} on {node or 'no node'}" for name, node in homes.items())
             raise HadbError(
-                f"hadb's resources are not found where the database runs: {told}. The database runs on in maintenance mode. "
+                f"hadb's resources are not found where the database runs: {told}. The database keeps running in maintenance mode. "
                 "What to do: correct what differs in the pillar, then run this again"
             )
         time.sleep(_PAUSE)

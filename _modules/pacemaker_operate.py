@@ -174,7 +174,7 @@ def cleanup(resource=None, timeout=120, test=False):
     test
         Dry run: only say what would be done.
 
-    Returns what ``settled`` returns. Refuses when Pacemaker is still at work after that time: a cleanup takes the
+    Returns what ``settled`` returns. Refuses when Pacemaker is still busy after that time: a cleanup takes the
     resource from the node's executor for a moment, and a start that meets this ends the controller's connection to it.
     Everything on the node counts as failed then, and the node is fenced (Pacemaker 3.0.0, docs/runbook.md).
 
@@ -191,8 +191,8 @@ def cleanup(resource=None, timeout=120, test=False):
         return {"would": f"clear the failures of {resource or 'all resources'}"}
     if state["cluster"]["dc"] and timeout >= 1 and preference.busy(__salt__["cmd.run_all"], timeout):
         raise Refused(
-            f"Pacemaker is still at work after {timeout} s, and a cleanup now could meet an action that is just being started",
-            "`crm_mon -1rf` and `salt-run hadb.status` say what it is at; if it waits for this cleanup, call it with timeout=0",
+            f"Pacemaker is still busy after {timeout} s, and a cleanup now could collide with an action that is starting",
+            "`crm_mon -1rf` and `salt-run hadb.status` show what it is doing; if it waits for this cleanup, call it with timeout=0",
         )
     _run(["crm_resource", "--cleanup", *(["--resource", resource] if resource else [])])
     return settled(timeout)

@@ -161,7 +161,7 @@ def disarm() -> None:
     """
     if relied_on():
         raise Refused(
-            "the CIB fences by SBD, and would take this node for reset when it is not",
+            "the CIB fences by SBD, and would assume that this node was reset when it was not",
             f"take {sbd.KEY} out of the pillar, then `salt-run hadb.deploy`",
         )
     if _unit(_UNIT)["ActiveState"] == "active":
@@ -171,7 +171,7 @@ def disarm() -> None:
         while _unit(_UNIT)["ActiveState"] not in ("inactive", "failed"):
             if time.monotonic() > deadline:
                 raise NotProven(
-                    "sbd was told to end", f"it runs after {_STOP} s", "`journalctl -u sbd` there"
+                    "sbd was told to stop", f"it runs after {_STOP} s", "`journalctl -u sbd` there"
                 )
             time.sleep(0.2)
         _run("systemctl", "reset-failed", _UNIT)

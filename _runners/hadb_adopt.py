@@ -86,7 +86,7 @@ def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
     if not found["goes"] and not found["under_way"]:
         return {"result": "the cluster is hadb's: `salt-run hadb.deploy` does the rest"}
     if found["under_way"]:
-        return {"result": "an adoption was interrupted: `salt-run hadb.adopt ... yes=True` goes on with it"}
+        return {"result": "an adoption was interrupted: `salt-run hadb.adopt ... yes=True` resumes it"}
     answered = master["hadb_master.ask"]("hadb.adoption", nodes=minions)
     if answered["failed"]:
         raise HadbError(remote.told(answered["failed"]))
@@ -96,7 +96,7 @@ def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
             "the database runs on no node, or not at the pillar's mount point: start it, or correct the pillar"
         )
     if fates[items.REFUSED]:
-        return {**fates, "result": "nothing was changed: the pair cannot be adopted as it is"}
+        return {**fates, "result": "nothing was changed: the cluster cannot be adopted as it is"}
     return {
         **fates,
         "goes": found["goes"],
@@ -104,7 +104,7 @@ def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
         "costs": [
             "there is no downtime, but no failover is possible for some minutes",
             "Corosync is restarted where its file changes more than times",
-            "what the pillar tells the server counts from its next start on: `salt-run hadb.pending`",
+            "the pillar's server settings take effect at the server's next start: `salt-run hadb.pending`",
         ],
         "result": "nothing was changed: `salt-run hadb.adopt ... yes=True` does it",
     }

@@ -45,7 +45,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     done = {}
     if not test:
         if not pair.active:
-            raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
+            raise HadbError("the database is not running: `salt-run hadb.status` says why")
         how = (directory, pair.settings["backup"]["keep"], database["config_file"], database["socket"])
         made = pair.watch("dbbackup.make", *how, through=pair.active)
         if "skipped" in made:
@@ -148,9 +148,7 @@ def restore(
     try:
         done = pair.watch("dbbackup.restore", directory, user=server["user"]["name"], **source, **how)
     except Silent as error:
-        back = (
-            "the data is whole, old or restored. If the database is stopped: `crm resource start db-server`"
-        )
+        back = "the data is intact, either old or restored. If the database is stopped: `crm resource start db-server`"
         raise HadbError(f"{error}; {back}") from None
     answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, until)}", done, _kept(node, done))
     if test:
@@ -160,7 +158,7 @@ def restore(
         pair.do("dbinstance.upgrade", server["socket"], through=node)
     return {
         **answer,
-        "next": "`salt-run hadb.deploy` adds the accounts and databases that the pillar has got since",
+        "next": "`salt-run hadb.deploy` creates the accounts and databases that were added to the pillar since",
     }
 
 
@@ -213,7 +211,7 @@ def copy(
     result = f"{'Would copy' if test else 'Copied'} {_source(done)} to {node}:{done['place']}{_replayed(done, until)}"
     use = {
         "use": f"`{done['client']}` as root on {node}; it is read-only",
-        "remove": f"{side.REMOVE}; its server ends by itself after {trial.LIFETIME // 3600} hours",
+        "remove": f"{side.REMOVE}; its server stops by itself after {trial.LIFETIME // 3600} hours",
     }
     return _answer(result, done, None) | ({} if test else use)
 

@@ -47,7 +47,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
     """
     pair = Pair(__opts__, cluster)
     if not pair.active:
-        raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
+        raise HadbError("the database is not running: `salt-run hadb.status` says why")
     first, second = pair.passive, pair.active
     pair.refuse_unable(first)
     pair.refuse_newer_server(first, "finish the upgrade first, see docs/howto/upgrade-debian.md")
@@ -88,9 +88,9 @@ def _lost(pair: Pair, node: str) -> str:
         outage = pair.outage(fail)
     except Silent as error:
         raise HadbError(
-            f"{survivor} was to fence {node}, and does not answer any more. What to do: look at the machines. "
-            f"Where {survivor} is off, what fences it is taken for what fences {node}: exchange `hadb:nodes:{survivor}:bmc:address` "
-            f"and `hadb:nodes:{node}:bmc:address`, or what their `fencing` says, switch both machines on, then `salt-run hadb.deploy`",
+            f"{survivor} was to fence {node}, and does not answer any more. What to do: check the machines. "
+            f"Where {survivor} is off, its fence device is mistaken for that of {node}: exchange `hadb:nodes:{survivor}:bmc:address` "
+            f"and `hadb:nodes:{node}:bmc:address`, or what their `fencing` says, power both machines on, then `salt-run hadb.deploy`",
         ) from error
     say(f"Downtime: {outage}")
     pair.wait_able(node, BOOTED)

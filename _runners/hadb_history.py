@@ -82,7 +82,7 @@ def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: s
     if not 0 < nth <= len(found):
         what = f"{len(found)} outages and fencings" if number else "nothing that failed"
         return {
-            "cause": f"the journals of the last {days:g} days know of {what}; days=... looks further back",
+            "cause": f"the journals of the last {days:g} days show {what}; days=... looks further back",
             **silent,
         }
     one = found[-nth]

@@ -153,7 +153,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
     """
     pair = Pair(__opts__, cluster)
     if not pair.active:
-        raise HadbError("the database runs nowhere: `salt-run hadb.status` says why")
+        raise HadbError("the database is not running: `salt-run hadb.status` says why")
     if test or not apply:
         return {"waiting": _settings(pair, "dbinstance.pending")}
     settled = _settings(pair, "dbinstance.settle")
@@ -165,7 +165,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
             ),
             "write "
             + ", ".join(f"`{name}: {one['in_force']}`" for name, one in adjusted.items())
-            + " under hadb:database:settings, `salt-run hadb.deploy`, then the same again",
+            + " under hadb:database:settings, `salt-run hadb.deploy`, then run this again",
         )
     if not settled["left"]:
         return {"result": "all settings are applied", "online": settled["done"]}
@@ -176,7 +176,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
     left = _settings(pair, "dbinstance.pending")
     if left:
         raise HadbError(
-            f"{to} has started the server, and still waiting are {', '.join(left)}: see its error log"
+            f"{to} has started the server, but these settings are still pending: {', '.join(left)}: see its error log"
         )
     return {"result": f"all settings are applied; {to} has the database", "online": settled["done"], **moved}
 

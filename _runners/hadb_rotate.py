@@ -68,7 +68,7 @@ def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
         raise Refused("the key is the pillar's, hadb:corosync:authkey", "take that line out first")
     if absent := sorted(set(nodes) - set(pair.members)):
         raise Refused(
-            f"{absent[0]} is not in the cluster and would not get the key", "`salt-run hadb.status`"
+            f"{absent[0]} is not in the cluster and would not receive the key", "`salt-run hadb.status`"
         )
     waiting = {node: pair.do("corosync.pending", through=node) for node in nodes}
     if (

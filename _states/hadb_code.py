@@ -28,7 +28,7 @@ def code_installed(name: str) -> dict[str, Any]:
 
         hadb code is installed:
           hadb.code_installed:
-            - name: /usr/lib/hadb/1.1.0
+            - name: /usr/lib/hadb/VERSION
     """
     package = Path(name, "hadb_core")
 

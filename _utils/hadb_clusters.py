@@ -64,7 +64,7 @@ def _minion(opts: Mapping[str, Any], name: str) -> str:
         )
     there = ", ".join(sorted(f"{label} ({' and '.join(sorted(ids))})" for ids, label in clusters.items()))
     raise Refused(
-        f"this master knows no minion and no cluster {name!r}",
+        f"this master has no minion or cluster named {name!r}",
         f"name one of {there}" if there else "`salt-key -L` lists the minions",
     )
 

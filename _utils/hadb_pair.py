@@ -111,7 +111,7 @@ class Pair:
         nodes = list(self.settings["nodes"])
         node = next((name for name, minion in self._minions.items() if minion == node), node)
         if node not in nodes:
-            what = f"there is no node {node}" if node else "no node was named, and none stands out"
+            what = f"there is no node {node}" if node else "no node was given, and there is no obvious choice"
             raise Refused(what, f"name one of {', '.join(nodes)}")
         return node
 
@@ -123,7 +123,7 @@ class Pair:
         """Raise Refused where a command must not reboot these nodes; ``by_hand`` is the way for the master's own, ``{}`` its name."""
         if (own := socket.gethostname()) in nodes:
             raise Refused(
-                f"the Salt master runs on {own}, and this command would end with it", by_hand.format(own)
+                f"the Salt master runs on {own}, and this command would not survive that", by_hand.format(own)
             )
         self.refuse_without_vote()
 
@@ -197,7 +197,7 @@ class Pair:
         self.active, self.passive = to, self.other(to)
         killed = (
             f"the server on {self.passive} did not stop in time and was killed; {to} has recovered from that. "
-            "Its error log says what it was at; hadb:pacemaker:operations:server:stop:timeout gives it more time"
+            "Its error log shows what it was doing; hadb:pacemaker:operations:server:stop:timeout gives it more time"
         )
         return {"outage": outage, **({"warning": killed} if done.get("killed") else {})}
 

@@ -25,7 +25,7 @@ Verb = Callable[..., dict[str, Any]]
 _FUNCTION = re.compile(r"hadb\w*\.\w+")
 _MIXED = Refused(
     "this master's modules do not fit its runners, as in the middle of an upgrade",
-    "`salt-run saltutil.sync_all`, then the same once more",
+    "`salt-run saltutil.sync_all`, then run this again",
 )
 
 

@@ -73,7 +73,7 @@ def warnings(pair: Pair, series: str) -> dict[str, str]:
     if is_set or database["flavour"] != "mariadb" or not old < _OTHER_COLLATION <= new:
         return {}
     return {
-        "collation": "new tables will get another one than the old ones, and `nova-manage db sync` then fails: "
+        "collation": "new tables will get a different one than the old ones, and `nova-manage db sync` then fails: "
         "write `loose-character-set-collations: utf8mb3=utf8mb3_general_ci` under hadb:database:settings"
     }
 
@@ -107,7 +107,7 @@ def refuse_unfinished(pair: Pair, node: str) -> None:
     if is_broken:
         raise Refused(f"{node} has packages that are half installed", again)
     if is_under_way(pair, node) and (_state(pair, node) != "inactive" or _needs_reboot(pair, node)):
-        raise Refused(f"the upgrade of {node} has not ended with a reboot", again)
+        raise Refused(f"the upgrade of {node} did not finish with a reboot", again)
 
 
 def carry_out(pair: Pair, node: str) -> None:
@@ -123,7 +123,7 @@ def carry_out(pair: Pair, node: str) -> None:
         if failure := _wait_for_boot(pair, node, before):
             raise HadbError(failure)
     except HadbError as error:
-        again = f"repair that, then `salt-run hadb.maintain {node} upgrade=True` goes on"
+        again = f"repair that, then `salt-run hadb.maintain {node} upgrade=True` resumes"
         raise HadbError(f"{error}. {node} is in standby: {again}") from None
 
 

@@ -13,4 +13,5 @@ def filled(page: str, name: str, block: str) -> str:
     _, second, after = rest.partition(end)
     if not first or not second or begin in rest or end in after:
         raise ValueError(f"the page needs {begin} and after it {end}, once each")
-    return f"{before}{begin}\n{block.strip()}\n{end}{after}"
+    # Without the blank lines, MkDocs takes the closing mark for a row of the table.
+    return f"{before}{begin}\n\n{block.strip()}\n\n{end}{after}"

@@ -19,9 +19,9 @@ from hadb_core.pillar.wording import written  # noqa: E402
 
 HEAD = """# The pillar
 
-Everything under `hadb:`. Made from `_utils/hadb_core/pillar/schema.py` and `hadb/parameters/defaults.yaml` by
-`tools/pillar_doc.py`; [pillar.example](../pillar.example) shows it in use, [examples](examples/README.md) has small complete
-pillars. A key that is not here is refused. [Spellings](#spellings) says how else a value may be written.
+<!-- Made from the schema and the defaults by tools/pillar_doc.py: `make docs`. -->
+This page lists every key under `hadb:`. hadb refuses any other key. [pillar.example](../pillar.example) is a full pillar,
+and the [examples](examples/README.md) are small ones. Values may have [other spellings](#spellings).
 
 | key | what | accepted | default |
 |---|---|---|---|
@@ -31,10 +31,10 @@ pillars. A key that is not here is refused. [Spellings](#spellings) says how els
 SPELLINGS = f"""
 ## Spellings
 
-An ordinary spelling gives the same document as the clean one. What can mean two things is refused, with the line to write.
-Letter case counts for names of databases, accounts, volume groups and in secrets. A pillar has at most {MOST_VALUES} values.
+hadb accepts the usual ways to write a value. It refuses an ambiguous one and shows the line to write instead.
+Secrets and the names of databases, accounts and volume groups are case-sensitive. A pillar has at most {MOST_VALUES} values.
 
-| what | written | taken for |
+| what | written | read as |
 |---|---|---|
 """
 
@@ -73,6 +73,9 @@ def rows(
     if path:
         yield path, _cell(schema["description"]), _accepted(schema), _default(schema, defaults, required)
     for key, part in schema.get("properties", {}).items():
+        # The schema accepts it on every operation, because earlier releases did. Only the server's agent reads it.
+        if key == "query_timeout" and ":server:" not in path:
+            continue
         below = defaults.get(key) if isinstance(defaults, Mapping) else None
         yield from rows(part, below, f"{path}:{key}" if path else key, key in schema["required"])
     for kind in ("additionalProperties", "items"):

@@ -20,7 +20,7 @@ KINDS = {
     "_states": ("States", "in an SLS file"),
 }
 INTERNAL = "Internal. "
-_FOR_HADB = "What hadb's states and runners call. They keep working from release to release, but no operator needs them."
+_FOR_HADB = "hadb's states and runners call these. They keep working from release to release, but operators do not need them."
 MADE = "<!-- Made from the docstrings by tools/reference.py: `make docs`. -->"
 HEAD = f"""{MADE}
 # Reference

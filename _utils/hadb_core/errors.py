@@ -37,7 +37,7 @@ class CommandFailed(HadbError):
     def __init__(self, argv: Sequence[str], code: int, out: str = "", err: str = "") -> None:
         self.argv, self.code, self.out, self.err = tuple(argv), code, out, err
         said = (err.strip() or out.strip() or "it printed nothing")[-2000:]
-        super().__init__(f"`{' '.join(self.argv)}` ended with exit code {code}: {said}")
+        super().__init__(f"`{' '.join(self.argv)}` exited with code {code}: {said}")
 
 
 class NotStarted(CommandFailed):
@@ -108,7 +108,7 @@ class NotProven(HadbError):
 
     def __init__(self, done: str, found: str, remedy: str) -> None:
         self.done, self.found, self.remedy = done, found, remedy
-        super().__init__(f"{done}, but it does not hold: {found}. What to do: {remedy}")
+        super().__init__(f"{done}, but the check failed: {found}. What to do: {remedy}")
 
 
 class Invalid(HadbError):

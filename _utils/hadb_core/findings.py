@@ -1,6 +1,6 @@
 """A finding: something that is wrong, told so that an operator on call can act on it.
 
-Programs go by its code, never by its words. docs/runbook.md lists the codes of a running pair.
+Programs go by its code, never by its words. docs/runbook.md has an entry for each code.
 """
 
 from __future__ import annotations
@@ -80,6 +80,11 @@ def finding(code: str, found: str, remedy: str) -> Finding:
 def cleanup(resource: str = "") -> str:
     """Return the command that clears failures. ``crm resource cleanup`` can fence the active node: docs/runbook.md."""
     return f"`salt-call --local pacemaker.cleanup {resource}`".replace(" `", "`")
+
+
+def runbook(entry: str) -> str:
+    """Return the suffix that points a message to its entry in the runbook; ``""`` without an entry."""
+    return f" (docs/runbook.md#{entry})" if entry else ""
 
 
 def no_answer(node: str) -> Finding:

@@ -58,7 +58,7 @@ def converge(
         return ret
     if rest:
         ret["result"] = False
-        ret["comment"] = f"Done, but read again this is still not as wanted: {rest.sentence()}"
+        ret["comment"] = f"The change was made, but a second check still finds differences: {rest.sentence()}"
         return ret
     ret["comment"] = _with_remarks(done, first)
     return ret

@@ -1,4 +1,4 @@
-# A newer server in the place of a broken one. It calls its NICs otherwise, and the cluster need not know.
+# A newer server replaces a broken one. Its NICs have different names, and the CIB does not change.
 hadb:
   nodes:
     db1:

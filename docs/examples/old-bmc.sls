@@ -1,4 +1,4 @@
-# BMCs that know no SHA-256, want an administrator and take their time. A fenced node stays off until a human looks.
+# Slow BMCs that lack SHA-256 and need an administrator account. A fenced node stays off until you power it on.
 hadb:
   nodes:
     db1:

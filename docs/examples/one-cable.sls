@@ -1,4 +1,4 @@
-# One direct cable. Whoever pulls it gets the passive node fenced, so two are better.
+# One direct cable. If it is pulled, the passive node is fenced, so two are better.
 hadb:
   nodes:
     db1:

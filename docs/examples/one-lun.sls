@@ -1,4 +1,4 @@
-# The least that a site has to say: two nodes, two direct cables, one LUN, one address for Nova.
+# The smallest pillar: two nodes, two direct cables, one LUN, one address for Nova.
 hadb:
   nodes:
     db1:

@@ -1,4 +1,4 @@
-# Databases and accounts of other services; without the preset there is nothing of Nova's.
+# Databases and accounts of other services; without the preset, none are created for Nova.
 hadb:
   nodes:
     db1:

@@ -1,4 +1,4 @@
-# Two PDUs, for the night on which a node loses its power together with its BMC. Each server hangs on both of them.
+# Two PDUs, which fence a node that loses power together with its BMC. Each server is connected to both.
 hadb:
   nodes:
     db1:

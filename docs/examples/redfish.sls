@@ -1,4 +1,4 @@
-# BMCs that speak Redfish and no IPMI. `system` is the machine's own path in its BMC.
+# BMCs with Redfish and no IPMI. `system` is the machine's own path in its BMC.
 hadb:
   nodes:
     db1:

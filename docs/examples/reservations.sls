@@ -1,4 +1,4 @@
-# The array as second fencing level, for the night on which a node loses its power together with its BMC.
+# The array as second fencing level, for a node that loses power together with its BMC.
 hadb:
   nodes:
     db1:

@@ -64,7 +64,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--minutes", type=float, default=MINUTES, metavar="M", help=f"of each part of the calm ({MINUTES})")
     parser.add_argument("--resume", action="store_true", help="measure only what the last comparison with the peer lacks")
     parser.add_argument("--dry-run", action="store_true", help="only print what would be done, in order")
-    parser.add_argument("--document", action="store_true", help="put the last figures into docs/performance.md")
+    parser.add_argument("--document", action="store_true", help="put the last figures into test/results/performance.md")
     return parser
 
 

@@ -1,4 +1,4 @@
-"""Fills docs/performance.md and the README from build/bench/results.json, and keeps that for the next bench, which may measure only a part."""
+"""Fills test/results/performance.md from build/bench/results.json, and keeps that for the next bench, which may measure only a part."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from pages import filled
 
 from bench import results, table
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/performance.md"
+PAGE = Path(__file__).resolve().parents[2] / "test/results/performance.md"
 PLOT, POWER_CUT = "timeline.svg", "power-cut.svg"
 
 
 def fill(build: Path = results.BUILD, page: Path = PAGE, kept: Path = results.KEPT) -> None:
-    """Put the figures and the plots of the last bench into the documentation.
+    """Put the figures and the plots of the last bench into their page.
 
     Raises ValueError when there are no results, or the page has no place for them.
     """
@@ -24,10 +24,6 @@ def fill(build: Path = results.BUILD, page: Path = PAGE, kept: Path = results.KE
     if found.peer:
         text = filled(
             text, "peer", f"{table.comparison(found)}\n![commits a second through a power cut]({POWER_CUT})"
-        )
-        readme = page.parent.with_name("README.md")
-        readme.write_text(
-            filled(readme.read_text(encoding="utf-8"), "peer", table.headline(found)), encoding="utf-8"
         )
         shutil.copyfile(build / POWER_CUT, page.parent / POWER_CUT)
     shutil.copyfile(build / PLOT, page.parent / PLOT)

@@ -1,6 +1,6 @@
 """What a pair more costs its Salt master: real minions on which hadb's steps have no effect.
 
-``python -m bench.pairs [PAIRS]`` measures with one pair and with so many, and puts the table into docs/performance.md.
+``python -m bench.pairs [PAIRS]`` measures with one pair and with so many, and puts the table into test/results/performance.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """How fast a restore replays one-row commits, beside a plain replica on the same files; in chroots, without a lab.
 
-``python -m bench.replay [COMMITS]`` also replays ten times as many, and puts the table into docs/performance.md.
+``python -m bench.replay [COMMITS]`` also replays ten times as many, and writes test/results/performance.md.
 """
 
 from __future__ import annotations

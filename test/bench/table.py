@@ -1,4 +1,4 @@
-"""The table of what was measured, for a terminal and for docs/performance.md. Pure."""
+"""The table of what was measured, for a terminal and for test/results/performance.md. Pure."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from scenario.timeline.phases import PHASES
 from bench import backup_verdict, calm_verdict, formula_verdict, told_verdict
 from bench.cases import BASELINE, CASES, OURS, PEER
 from bench.peer import verdict as peer
-from bench.peer.cases import OF_ALL, POWER, SIDES
+from bench.peer.cases import POWER, SIDES
 from bench.results import PARTS, Results, Run
 from bench.stats import typical
 from bench.verdict import Check, Row, rows
@@ -75,18 +75,6 @@ def comparison(results: Results) -> str:
     out = [f"Measured {then.get('when', '?')} at commit {then.get('commit', '?')}; rounds: {rounds}. Medians, with the lowest and highest value.", ""]
     out += [f"| | {' | '.join(SIDES.values())} | ratio (target) | |", f"|---|{'---|' * len(SIDES)}---|---|"]
     out += [f"| {row.title} | {' | '.join(row.sides)} | {row.ratio} | {row.verdict} |" for row in measured]
-    return "\n".join(out) + "\n"
-
-
-def headline(results: Results) -> str:
-    """Return the medians of the comparison that the README shows."""
-    medians = {row.title: [cell.partition(" (")[0] for cell in row.sides] for row in peer.rows(results.peer)}
-    out = [f"| | {' | '.join(SIDES.values())} |", f"|---|{'---|' * len(SIDES)}"]
-    for fault in OF_ALL:
-        both = zip(medians[f"outage: {fault.title}"], medians[f"{peer.FAILED_REQUESTS}: {fault.title}"], strict=True)
-        cells = (f"{outage}, {failed} failed" if failed else outage for outage, failed in both)
-        out.append(f"| {fault.title} | {' | '.join(cells)} |")
-    out.append(f"| {peer.THROUGHPUT} | {' | '.join(medians[peer.THROUGHPUT])} |")
     return "\n".join(out) + "\n"
 
 

@@ -12,7 +12,7 @@ from typing import Any
 from scenario import results
 from scenario.lab import Lab, commit, document
 
-_POWER, _STILL, _HEARTBEAT = "had no power|lost its power", "stood still", "heartbeat link"
+_POWER, _STILL, _HEARTBEAT = "had no power|lost its power", "stopped responding", "heartbeat link"
 _KILLED, _PATHS, _MOVED, _CRASHED = (
     r"was killed \(signal 9\)",
     "lost every path",
@@ -21,7 +21,7 @@ _KILLED, _PATHS, _MOVED, _CRASHED = (
 )
 _SHUT = "somebody shut"
 _STOPPED = "was stopped or restarted, by hand or by an upgrade"
-_BMC = r"BMC \S+ (?:does not tell the power|took the command)"
+_BMC = r"BMC \S+ (?:does not report the power|took the command)"
 # Nothing failed that a node could have noticed.
 _NOTHING = "nothing that failed"
 _SHARE = 0.9
@@ -74,7 +74,7 @@ CAUSES: Mapping[str, str] = {
     **dict.fromkeys(("clients of the active lost", "carrier of the active lost", "link of the active flaps",
                      "clients of both lost"), "lost the client network"),
     **dict.fromkeys(("array pauses for two minutes", "paths of both lost and back unevenly",
-                     "filesystem frozen under the general log"), "storage stood still"),
+                     "filesystem frozen under the general log"), "storage stalled"),
     **dict.fromkeys(("split brain, slow bmcs", "split brain, nothing mounted, slow bmcs",
                      "split brain, nothing mounted, quick bmcs"), _HEARTBEAT),
     **dict.fromkeys(("long transaction at a switchover", "hot pages after a power cut",
@@ -87,7 +87,7 @@ CAUSES: Mapping[str, str] = {
     "links in the data directory": "the server on .* hung",
     "paths of the active lost, its bmc too": _PATHS,
     "crashes beside a cut-off passive": _KILLED,
-    "commits stand still": "commits stood still",
+    "commits stand still": "commits stalled",
     "crash loop without a peer": _KILLED,
     "one storage path of the active lost": "lost a path",
     "server hung": "the server on .* hung",

@@ -1,7 +1,7 @@
 """``python -m scenario.figures``: what ``make reliability`` runs.
 
-Puts the figures of the last `make faults`, `make controls` and `make chaos` into docs/reliability.md, and the results that
-they were made from into test/results. What was not run since the build directory was made keeps the figures that it has,
+Puts the figures of the last `make faults`, `make controls` and `make chaos` into test/results/reliability.md, and the results that
+they were made from beside it. What was not run since the build directory was made keeps the figures that it has,
 so the scenarios can be played in parts.
 """
 
@@ -23,7 +23,7 @@ from scenario.lab import CHECKOUT
 from scenario.results import clock
 from scenario.verdict.verdicts import verdict
 
-PAGE = CHECKOUT / "docs/reliability.md"
+PAGE = CHECKOUT / "test/results/reliability.md"
 BUILD = CHECKOUT / "build"
 KEPT = CHECKOUT / "test/results"
 
@@ -144,5 +144,5 @@ def _seconds(outage: float | None) -> str:
 
 if __name__ == "__main__":
     filled_in = fill()
-    print(f"docs/reliability.md has the figures of: {', '.join(filled_in) or 'nothing, there are none in build/'}")
+    print(f"test/results/reliability.md has the figures of: {', '.join(filled_in) or 'nothing, there are none in build/'}")
     sys.exit(0 if filled_in else 1)

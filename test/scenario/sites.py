@@ -1,6 +1,6 @@
 """Sites that differ from the lab's own, each in one thing: what `make sites` builds and breaks, and the table that it writes.
 
-``python -m scenario.sites`` puts the results of the last `make sites` into docs/performance.md.
+``python -m scenario.sites`` puts the results of the last `make sites` into test/results/performance.md.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from scenario.results import BUILD
 from scenario.scenario import Scenario
 
 TOPOLOGY = CHECKOUT / "test/lab/topology.toml"
-PAGE = CHECKOUT / "docs/performance.md"
+PAGE = CHECKOUT / "test/results/performance.md"
 RESULTS = BUILD.with_name("sites")
 KEPT = CHECKOUT / "test/results/sites.json"
 NODES = ("db1", "db2")

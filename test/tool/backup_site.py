@@ -220,7 +220,7 @@ class Site(Node):
         told = self.work / "run/told"
         told.touch()
         return until(
-            lambda: words in (said := told.read_text()) and said, PATIENCE, f"it does not tell {words}", 0.1
+            lambda: words in (said := told.read_text()) and said, PATIENCE, f"it does not report {words}", 0.1
         )
 
     def crash_in_commit(self, row: int, **settings) -> None:

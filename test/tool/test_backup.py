@@ -209,7 +209,7 @@ def test_what_is_damaged_is_named_and_skipped_and_a_failure_is_told(site):
     site.stop()
     (site.datadir / "shop/sold.ibd").unlink()
     site.start()
-    with pytest.raises(Failed, match="does not count as a backup: table shop.sold"):
+    with pytest.raises(Failed, match="is not a valid backup: table shop.sold"):
         site.backup(keep=1)
     assert len(site.call("dbbackup.available", PLACE)) == 1
     assert "shop.sold" in site.wait_told("[backup-failed]")

@@ -115,4 +115,4 @@ def test_a_dead_repository_or_a_wrong_password_stops_only_the_copy(site):
     connect(site, "another-password")
     with pytest.raises(Failed, match="restic snapshots fails at sftp:.*wrong password"):
         site.call("dbbackup.offsite")
-    assert "the newest copy off the site is of" in site.wait_told("[offsite-failed]")
+    assert "the newest off-site copy is from" in site.wait_told("[offsite-failed]")

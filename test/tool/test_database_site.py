@@ -182,6 +182,6 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
         "binlog_do_db",
     }
     assert [line.split(": ")[1] for line in told["refused"]] == [
-        "has another password than the pillar",
+        "has a different password than the pillar",
         "could not log in by its host name",
     ]

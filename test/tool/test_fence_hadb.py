@@ -1,4 +1,4 @@
-"""hadb's fence agent switches a real IPMI simulator, and waits only for a rival that is alive."""
+"""hadb's fence agent switches a real IPMI simulator, and applies the fencing delay only if the peer is alive."""
 
 from __future__ import annotations
 
@@ -141,14 +141,14 @@ def test_a_wrong_password_is_an_error_that_names_the_bmc(agent: Agent, action: s
     done = agent.run(action)
     assert (done.returncode, agent.bmc.power) == (1, "on")
     assert done.stderr.splitlines() == [
-        f"fence_hadb: BMC {ADDRESS} does not tell the power of db2: "
-        "the BMC knows another password (RAKP 2 HMAC is invalid)"
+        f"fence_hadb: BMC {ADDRESS} does not report the power state of db2: "
+        "the BMC has a different password (RAKP 2 HMAC is invalid)"
     ]
 
 
 def test_options_are_read_as_the_api_of_fence_agents_has_them(agent: Agent) -> None:
     (agent.home / "passwords" / ADDRESS).write_text("not-the-password\n")
-    assert "does not tell the power of db2=: " in agent.run("STATUS", nodename="db2=").stderr
+    assert "does not report the power state of db2=: " in agent.run("STATUS", nodename="db2=").stderr
 
 
 def test_an_account_that_the_bmc_does_not_know_is_named(agent: Agent) -> None:
@@ -171,7 +171,7 @@ def test_a_silent_bmc_is_an_error_in_bounded_time(agent: Agent) -> None:
     (agent.home / "passwords" / "127.0.6.34").write_text(f"{PASSWORD}\n")
     done = agent.run("off", ip="127.0.6.34")
     assert done.returncode == 1
-    assert "BMC 127.0.6.34 does not tell the power of db2: Error: Unable to establish" in done.stderr
+    assert "BMC 127.0.6.34 does not report the power state of db2: Error: Unable to establish" in done.stderr
 
 
 @pytest.mark.parametrize(("front", "late"), [("127.0.6.35", 1.3), ("127.0.6.36", 4)])

@@ -208,7 +208,7 @@ def test_a_password_that_the_bmc_shortens_is_taken_back(tmp_path: Path) -> None:
     # ipmi_sim keeps 16 characters of a longer one, as many BMCs do; nobody could log in with it.
     with simulator(ADMIN, tmp_path, "admin"):
         changed = module(ADMIN, "administrator", "exactly-20-character")
-        with pytest.raises(NotProven, match="the old one counts as before"):
+        with pytest.raises(NotProven, match="the old one still works"):
             changed.change_password(ADMIN)
         assert changed.power_status(ADMIN) == "on"
 

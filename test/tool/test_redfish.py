@@ -129,4 +129,4 @@ def test_a_redfish_bmc_that_listens_and_says_nothing_is_given_up(tmp_path: Path)
     (agent.home / "passwords" / "127.0.6.46").write_text(f"{SECRET}\n")
     with socket.create_server(("127.0.6.46", redfish_bmc.PORT)):
         done = agent.run("off", ip="127.0.6.46", system="/redfish/v1/Systems/1")
-    assert (done.returncode, "does not tell the power of db2: curl: (28)" in done.stderr) == (1, True)
+    assert (done.returncode, "does not report the power state of db2: curl: (28)" in done.stderr) == (1, True)

@@ -117,11 +117,11 @@ def accounts(
         if step.path.startswith("password of "):
             where = f"{db_content.ACCOUNTS}:{step.args['name']}"
             way_on = (
-                f"write the living one to {where}:password, or leave this account or host out of the pillar"
+                f"write the current one to {where}:password, or leave this account or host out of the pillar"
             )
             yield refused(
                 f"account {step.args['name']}@{step.args['host']}",
-                "has another password than the pillar",
+                "has a different password than the pillar",
                 way_on,
             )
         else:

@@ -72,4 +72,4 @@ def renew_mariadb(new: instance.Volume, datadir: Path, config: str, known: Colle
         return []
     index = datadir / settings.get("log_bin_index", base.with_suffix(".index"))
     (index if index.suffix else index.with_suffix(".index")).unlink(missing_ok=True)
-    return [f"{logs[-1]} and the binlogs before it do not expire any more; remove them with the old data"]
+    return [f"{logs[-1]} and the binlogs before it no longer expire; remove them with the old data"]

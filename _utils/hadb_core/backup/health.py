@@ -20,7 +20,7 @@ _BACKUP = "`salt-run hadb.backup`"
 
 
 class Offsite(NamedTuple):
-    """When the newest copy off the site was begun (0: there is none), and why the last attempt failed."""
+    """When the newest off-site copy began (0: there is none), and why the last attempt failed."""
 
     copied: float = 0.0
     failure: str = ""
@@ -86,9 +86,9 @@ def verdict(health: Health, directory: str, now: float) -> Finding | None:
 
 def _of_offsite(offsite: Offsite, every: int, now: float) -> Finding | None:
     newest = (
-        f"the newest copy off the site is of {told(offsite.copied)}"
+        f"the newest off-site copy is from {told(offsite.copied)}"
         if offsite.copied
-        else "there is no copy off the site yet"
+        else "there is no off-site copy yet"
     )
     if offsite.failure:
         return finding(
@@ -111,6 +111,6 @@ def gauges(health: Health, now: float) -> dict[str, tuple[float | None, str]]:
         "archive_timestamp_seconds": (health.through, "When the binlog archive last had every commit."),
         "offsite_timestamp_seconds": (
             health.offsite.copied if health.offsite else None,
-            "When the newest copy off the site was begun; 0: there is none.",
+            "When the newest off-site copy began; 0: there is none.",
         ),
     }

@@ -186,7 +186,7 @@ def _pump(source: int, sink: int, guard: _Guard, pace: float, meter: progress.Me
                 time.sleep(count / pace)
             taken = time.monotonic()
         elif time.monotonic() - taken > STALLED:
-            guard.why = f"the share has taken nothing for {STALLED} s"
+            guard.why = f"the share has accepted no data for {STALLED} s"
     raise HadbError(f"mariadb-backup was given up: {guard.why}")
 
 

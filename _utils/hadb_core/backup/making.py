@@ -84,7 +84,7 @@ def make(
         name = _named(draft, began)
         run(run_all, ["sync", str(catalog.directory)], timeout=None)
     except manifest.Damaged as damage:
-        raise HadbError(f"the copy does not count as a backup: {damage}") from None
+        raise HadbError(f"the copy is not a valid backup: {damage}") from None
     finally:
         share.in_time(lambda: shutil.rmtree(draft), 10)
     return {"name": name, **about, "seconds": round(time.time() - began, 1)}

@@ -132,7 +132,7 @@ def _snapshot(repository: Repository, able: recovery.Recovery) -> str:
     if done.code or not all((directory / name).exists() for name in backups):
         repository.run("forget", saved)
         raise HadbError(
-            f"the snapshot lacks files, and is given up: {restic.said(done.err) or 'a backup has expired'}"
+            f"the snapshot lacks files and was discarded: {restic.said(done.err) or 'a backup has expired'}"
         )
     return saved
 

@@ -213,7 +213,7 @@ class Recovery:
         found = [self.catalog.backups[name]] if name else self.current(self.origin())
         if not found:
             raise Refused(
-                f"no backup is of the database's present history{self._skipped()}", f"name one; {_LIST}"
+                f"no backup belongs to the database's current timeline{self._skipped()}", f"name one; {_LIST}"
             )
         return Route(found[0], [], found[0].timeline, found[0].position, found[0].copied)
 

@@ -103,7 +103,8 @@ def opened(cluster: str) -> Iterator[Repository]:
     settings = files.read(PATH)
     if not settings:
         raise NotReady(
-            "this node knows no restic repository", "set hadb:backup:offsite, then `salt-run hadb.deploy`"
+            "this node has no restic repository configured",
+            "set hadb:backup:offsite, then `salt-run hadb.deploy`",
         )
     files.make_directory(Path(_SECRETS))
     with tempfile.TemporaryDirectory(prefix="restic-", dir=_SECRETS) as secrets:

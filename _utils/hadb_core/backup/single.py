@@ -49,7 +49,7 @@ def names(written: object, known: Collection[str]) -> list[str]:
     )
     found = list(dict.fromkeys(filter(None, (str(name).strip() for name in listed))))
     if not found:
-        raise Refused("no database is named", "write database=nova, or database=nova,nova_api")
+        raise Refused("no database was given", "write database=nova, or database=nova,nova_api")
     return found
 
 
@@ -136,7 +136,7 @@ class Replacement:
         saved = self._put_aside()
         old = first if first not in ("", str(self._dump.path)) else saved
         if saved not in ("", old):
-            self.warnings.append(f"an earlier restore was cut off; what it had left is in {saved}")
+            self.warnings.append(f"an earlier restore was interrupted; what it had left is in {saved}")
         self._note(others | dict.fromkeys(self.databases, old))
         tell(f"Loading {names}" + (f"; {way_back(old)}" if old else ""))
         try:

@@ -51,7 +51,7 @@ def plan_agreement(fingerprints: Mapping[str, str | None], bootstrap: str) -> Pl
         )
         raise Refused(
             f"the nodes have different Corosync keys ({have})",
-            f"on the node that is not rightly in the cluster stop pacemaker and corosync, move {PATH} away, run "
+            f"on the node with the wrong key, stop pacemaker and corosync, move {PATH} away, run "
             "hadb.orch again",
         )
     steps = []

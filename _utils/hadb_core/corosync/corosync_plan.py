@@ -108,7 +108,7 @@ def _twice(section: Section, path: str) -> Iterable[str]:
     """Yield what one section says twice: then only the last counts, and a reader sees the first."""
     entries = [item.key for item in section.items if isinstance(item, Entry)]
     for key in dict.fromkeys(key for key in entries if entries.count(key) > 1):
-        yield f"{path}{key}: is given {entries.count(key)} times; only the last counts"
+        yield f"{path}{key}: is given {entries.count(key)} times; only the last takes effect"
     labels = [corosync_conf.label(item) for item in section.items if isinstance(item, Section)]
     for name in dict.fromkeys(name for name in labels if "[" in name and labels.count(name) > 1):
         yield f"{path}{name}: there are {labels.count(name)} of them; give each a name or number of its own"

@@ -132,7 +132,7 @@ def _quorum(told: str) -> dict[str, str]:
         # "1 Activity blocked" is a number with a remark.
         if name not in facts or (name in _VOTES and not facts[name].partition(" ")[0].isdigit()):
             line = next((line for line in told.splitlines() if line.startswith(name)), "")
-            raise Unreadable("corosync-quorumtool", f"it does not tell {name!r}", line)
+            raise Unreadable("corosync-quorumtool", f"it does not report {name!r}", line)
     return facts
 
 

@@ -117,7 +117,7 @@ def setting_faults(document: Mapping[str, Any]) -> list[str]:
         found.append(f"hadb:corosync:quorum_device:{key}: is {device[key]}, one of the two nodes, with which it would fail; write the {key} of a third machine")
     address = device.get("address", "")
     if address in (vip["address"] for vip in document["vips"].values()):
-        found.append(f"hadb:corosync:quorum_device:address: is {address}, a VIP of this pair; write the address of a third machine")
+        found.append(f"hadb:corosync:quorum_device:address: is {address}, a VIP of this cluster; write the address of a third machine")
     if address.count(":") == 1:
         found.append(f"hadb:corosync:quorum_device:address: is {address}, but the port has a key of its own, `port`; write `address: {address.partition(':')[0]}`")
     return found

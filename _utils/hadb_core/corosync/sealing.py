@@ -43,7 +43,7 @@ def seal(secret: bytes, public_pem: str) -> str:
         ) from None
     if not isinstance(public, rsa.RSAPublicKey):
         raise Refused(
-            "the recipient's public key is not an RSA key", "salt-minion keys are RSA; look at its minion.pem"
+            "the recipient's public key is not an RSA key", "salt-minion keys are RSA; check its minion.pem"
         )
     key, nonce = AESGCM.generate_key(bit_length=256), os.urandom(_NONCE_BYTES)
     parts = {
@@ -81,6 +81,6 @@ def _private(pem: bytes) -> rsa.RSAPrivateKey:
         ) from None
     if not isinstance(private, rsa.RSAPrivateKey):
         raise Refused(
-            "this minion's private key is not an RSA key", "salt-minion keys are RSA; look at its minion.pem"
+            "this minion's private key is not an RSA key", "salt-minion keys are RSA; check its minion.pem"
         )
     return private

@@ -133,8 +133,9 @@ def plan(facts: Mapping[str, Any], target: Wanted, where: Mapping[str, Any]) -> 
             steps += _account_steps(account, host, facts["accounts"].get(f"{account.name}@{host}"), where)
     if facts.get("no_tls") and (locked_out := [one.path for one in steps if one.args.get("required")]):
         raise Refused(
-            f"the running server speaks no TLS, so nobody could log in with {', '.join(locked_out)} required",
-            "set hadb:database:tls, `salt 'db*' state.apply hadb`, `salt-run hadb.pending apply=True`, then this again",
+            f"the running server has no TLS, so nobody could log in with {', '.join(locked_out)} required",
+            "set hadb:database:tls, `salt 'db*' state.apply hadb`, `salt-run hadb.pending apply=True`, "
+            "then run this again",
         )
     return Plan(tuple(steps), tuple(_remarks(facts, target)))
 

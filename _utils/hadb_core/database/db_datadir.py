@@ -120,7 +120,7 @@ def plan(
     if place.mounted and place.entries:
         raise Refused(
             f"{datadir} is not empty and holds no instance: {', '.join(sorted(place.entries)[:5])}",
-            f"look at what it is; hadb makes an instance only where {datadir} is empty or missing",
+            f"check what it is; hadb creates an instance only where {datadir} is empty or missing",
         )
     steps = [Step("initialise", f"instance {datadir}", None, flavour, args)]
     if place.mounted and place.partial:

@@ -28,12 +28,12 @@ ONLY: Mapping[str, tuple[frozenset[str], str]] = {
     "innodb_checksums": (frozenset({"1", "ON"}), "a damaged page would not be seen"),
     "innodb_log_checksums": (frozenset({"1", "ON"}), "a damaged redo log would not be seen"),
     "innodb_data_file_buffering": (frozenset({"0", "OFF"}), "buffered writes can be lost after an I/O error"),
-    "debug_no_sync": (frozenset({"0", "OFF"}), "nothing would be written for certain"),
+    "debug_no_sync": (frozenset({"0", "OFF"}), "no write would be durable"),
     "caching_sha2_password_enforce_storage_format": (
         frozenset({"0", "OFF"}),
-        "Nova would have to change its password before it is let in",
+        "Nova would have to change its password before it could log in",
     ),
-    "innodb_force_recovery": (frozenset({"0"}), "it is a tool for one rescue by hand"),
+    "innodb_force_recovery": (frozenset({"0"}), "it is meant for a manual rescue only"),
     "innodb_read_only": (frozenset({"0", "OFF"}), "Nova could not write"),
     "innodb_fast_shutdown": (frozenset({"0", "1"}), "a stop would leave recovery to the next start"),
     "default_storage_engine": (frozenset({"INNODB"}), "other engines lose rows when the node is fenced"),
@@ -117,7 +117,7 @@ def faults(key: str, value: Any) -> list[str]:
     """Return why one setting cannot be used, in sentences; empty if it can."""
     where = f"{WHERE}:{key}"
     if not _NAME.fullmatch(key):
-        return [f"{where}: {key!r} cannot be the name of a setting; check the spelling"]
+        return [f"{where}: {key!r} is not a valid setting name; check the spelling"]
     if isinstance(value, list):
         if not REPEATED.fullmatch(canonical(key, None)[0]):
             return [f"{where}: is a list, but the server takes only the last one of these; write one value"]

@@ -88,7 +88,7 @@ def privileges(wanted: str | Iterable[str]) -> tuple[str, ...]:
     named = {_SPELT.get(word, word) for word in named}
     faults = [f"{word!r} is not a privilege" for word in sorted(named) if not _PRIVILEGE.fullmatch(word)]
     faults += [
-        f"{word} is not given by hadb: an application account must not hand on its rights"
+        f"{word} is not granted by hadb: an application account must not pass on its privileges"
         for word in sorted(named & {"GRANT OPTION", "PROXY"})
     ]
     if faults or not named:

@@ -88,7 +88,7 @@ def _answer(run_all: RunAll, argv: Sequence[str], sql: str, **how: Any) -> str:
     except CommandFailed as error:
         if "ERROR 1045 " in error.err:
             raise Refused(
-                "the database lets root in with a password only, so hadb cannot log in",
+                "the database requires a password for root, so hadb cannot log in",
                 "log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; "
                 "(MySQL: IDENTIFIED WITH auth_socket)",
             ) from None

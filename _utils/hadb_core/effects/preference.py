@@ -29,7 +29,7 @@ def move(run_all: RunAll, resource: str, node: str, timeout: int) -> list[str]:
             if not _is_online(run_all, node):
                 return [f"{node} left the cluster during the move"]
             if time.monotonic() >= deadline:
-                return [f"Pacemaker was still at work after {timeout} s"]
+                return [f"Pacemaker was still busy after {timeout} s"]
         return []
     finally:
         # resource-stickiness keeps the resource where it is. Without --node every ban of it would be

@@ -33,7 +33,7 @@ def power(account: Mapping[str, str]) -> str:
     """
     state = str(_get(account, account["system"]).get("PowerState"))
     if state not in ("On", "Off", "PoweringOn", "PoweringOff"):
-        raise Unreadable(f"Redfish of {account['address']}", "it does not tell PowerState", state)
+        raise Unreadable(f"Redfish of {account['address']}", "it does not report PowerState", state)
     return "off" if state == "Off" else "on"
 
 

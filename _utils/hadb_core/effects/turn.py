@@ -75,4 +75,4 @@ def _locked(handle: int) -> bool:
 
 
 def _holder(handle: int) -> str:
-    return os.pread(handle, 200, 0).decode(errors="replace").strip() or "a process that has not said who it is yet"
+    return os.pread(handle, 200, 0).decode(errors="replace").strip() or "a process that has not identified itself yet"

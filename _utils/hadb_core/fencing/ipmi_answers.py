@@ -66,7 +66,7 @@ def user_id(known: Sequence[Mapping[str, Any]], name: str) -> int:
     if len(numbers) != 1:
         raise Refused(
             f"the BMC has {len(numbers) or 'no'} accounts called {name}",
-            "look at `ipmitool.users` and give exactly one account that name",
+            "check `ipmitool.users` and give exactly one account that name",
         )
     return numbers[0]
 

@@ -76,7 +76,7 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
     suite = account["cipher"]
     return {
         PASSWORD: (
-            "the BMC knows another password",
+            "the BMC has a different password",
             f"set `{path}:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and "
             "`salt '*' state.apply hadb`",
         ),
@@ -90,7 +90,7 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
         ),
         BUSY: (
             "the BMC has no free session",
-            "wait a minute; if it stays so, restart the BMC (`ipmitool mc reset cold`)",
+            "wait a minute; if it persists, restart the BMC (`ipmitool mc reset cold`)",
         ),
         CIPHER: (
             f"the BMC does not support cipher suite {suite}",

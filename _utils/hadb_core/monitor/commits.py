@@ -90,7 +90,7 @@ class Commits:
             return finding(
                 self._waiting, "writes wait for a table's metadata lock, and nothing commits", _HOLDER
             )
-        return finding(self._waiting, "commits stand still, as under a global read lock", _HOLDER)
+        return finding(self._waiting, "commits are stalled, as under a global read lock", _HOLDER)
 
     def _has_advanced(self, sample: Sample) -> bool:
         return not self._last or (sample.logged != self._last.logged and sample.changed != self._last.changed)
@@ -120,7 +120,7 @@ def of_server(sample: Sample, tables_of: str, cpus: int) -> Iterator[Finding]:
     if sample.connections >= sample.max_connections:
         yield finding("connections-full", f"all {sample.max_connections} connections are in use", _HOLDER)
     if sample.running >= CROWDED * cpus:
-        found = f"the server is overloaded: {CROWDED} or more queries run for each processor"
+        found = f"the server is overloaded: {CROWDED} or more queries are running per CPU"
         yield finding("overloaded", found, "`SHOW PROCESSLIST` on the active node shows whose they are")
     if sample.read_only:
         yield finding(

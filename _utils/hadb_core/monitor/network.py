@@ -83,7 +83,9 @@ class Segment:
         """Yield the VIPs of this node that another host answers for."""
         for vip, mac in sorted(self._rivals.items()):
             yield finding(
-                "vip-conflict", f"another host ({mac}) answers for the VIP {vip}", "take it from that host"
+                "vip-conflict",
+                f"another host ({mac}) answers for the VIP {vip}",
+                "remove the address from that host",
             )
 
     def run(self) -> None:

@@ -133,10 +133,13 @@ class Monitor:
     def _gauges(self, serves: bool, faults: list[Finding], unfit: list[Finding]) -> daemon.Gauges:
         return {
             "serving": (serves, "Whether this node serves the database's clients."),
-            "service_ok": (not faults, "Whether nothing is wrong with LUNs, client network and server."),
+            "service_ok": (not faults, "Whether LUNs, client network and server are healthy."),
             "fit": (not unfit, "Whether this node could run the database, as far as it knows."),
             "database_here": (self._node.has_volume(), "Whether this node has the database's volume."),
-            "paths_failed": (self._fitness.failed_paths, "Paths to LUNs that multipath has given up."),
+            "paths_failed": (
+                self._fitness.failed_paths,
+                "Paths to LUNs that multipath has marked as failed.",
+            ),
             "certificate_end_timestamp_seconds": (
                 self._certificate.end,
                 "When the server's certificate expires.",

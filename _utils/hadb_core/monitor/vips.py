@@ -28,9 +28,7 @@ class VipProbe:
         for vip, (since, why) in self._failures.items():
             if node.now - since >= TOLD:
                 found = f"{node.name} cannot connect to port {port} of the VIP {vip} ({why}), so clients may not either"
-                return finding(
-                    "vip-unreachable", found, f"look at the firewall and the routes of {node.other}"
-                )
+                return finding("vip-unreachable", found, f"check the firewall and the routes of {node.other}")
         return None
 
     def run(self) -> None:

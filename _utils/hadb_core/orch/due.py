@@ -24,7 +24,7 @@ def older(versions: Mapping[str, Mapping[str, Any]]) -> str:
     """
     return next(
         (
-            f"{node} has other modules than the master"
+            f"{node} has different modules than the master"
             for node, version in versions.items()
             if version["outdated"] or first_look.stale(node, version)
         ),

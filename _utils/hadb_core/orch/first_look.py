@@ -55,7 +55,7 @@ def stale(node: str, version: Mapping[str, Any]) -> Finding | None:
         MINION,
         f"hadb {VERSION}, as on the master",
         f"{older} in the minion's memory",
-        f"{first}`systemctl restart salt-minion` on {node}; the database goes on",
+        f"{first}`systemctl restart salt-minion` on {node}; the database keeps running",
     )
 
 

@@ -86,7 +86,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     """Return what stops no run and should not stay, or is not known."""
     told = {node: system for node, system in _systems(facts) if not is_error(system)}
     examples = sorted({key for system in told.values() for key in system.get("placeholders", ())})
-    found = [f"{key}: is still an example's, which everybody knows; write a secret of your own" for key in examples]
+    found = [f"{key}: is still the example value, which is public; write a secret of your own" for key in examples]
     found += db_paths.remarks(db_config.wanted(document), document["storage"]["filesystem"]["mount_point"])
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
@@ -142,7 +142,7 @@ def _versions(document: Document, facts: Facts) -> Iterator[Finding]:
                 "salt",
                 f"Salt {'.'.join(map(str, floor))} or newer",
                 system["salt"],
-                "upgrade: older releases have known remote holes",
+                "upgrade: older releases have known remote vulnerabilities",
             )
     cores = {system["core"] for _, system in _systems(facts)}
     if len(cores) > 1:
@@ -188,7 +188,7 @@ def _interfaces(document: Document, facts: Facts) -> Iterator[Finding]:
                     "network",
                     f"the interface {words[name]}",
                     f"only {', '.join(sorted(known))}",
-                    f"correct {path} or the node's network; where only this node calls it otherwise, write `interfaces: {{{name}: ...}}` under hadb:nodes:{node}",
+                    f"correct {path} or the node's network; if only this node names it differently, write `interfaces: {{{name}: ...}}` under hadb:nodes:{node}",
                 )
         if known.keys() >= set(words.values()):
             for fault in system.get("cables", ()):
@@ -214,7 +214,7 @@ def _links(document: Document, facts: Facts) -> Iterator[Finding]:
                 yield Finding(
                     node,
                     "network",
-                    f"a link at {name}, where clients come in",
+                    f"a link on {name}, where clients come in",
                     "none",
                     f"`ip link show {name}` there, then its cable and its switch",
                 )
@@ -367,7 +367,7 @@ def _reserved(document: Document, facts: Facts) -> Iterator[Finding]:
                     "reservations",
                     f"nobody but this cluster's nodes registered on LUN {wwid}",
                     ", ".join(others),
-                    "somebody else reserves this LUN: make sure who, before it is taken away (docs/runbook.md)",
+                    "another host has registered on this LUN: find out which, before you remove its key (docs/runbook.md)",
                 )
 
 

@@ -46,7 +46,7 @@ def prove(proof: str, document: Document, facts: Facts) -> list[Finding]:
         unreadable(node, proof, topic, value)
         for node in document["nodes"]
         for topic in TOPICS[proof]
-        if is_error(value := facts[node].get(topic, {"error": "the node did not tell it"}))
+        if is_error(value := facts[node].get(topic, {"error": "the node did not report it"}))
     ]
     return found or list(_PROOFS[proof](document, facts))
 
@@ -190,7 +190,7 @@ def _cluster(document: Document, facts: Facts) -> Iterator[Finding]:
                     "cluster",
                     f"{member} online",
                     "it is not",
-                    f"look at `crm_mon -1` and the journal of {member}",
+                    f"check `crm_mon -1` and the journal of {member}",
                 )
 
 
@@ -331,7 +331,7 @@ def _placement(document: Document, facts: Facts) -> Iterator[Finding]:
                 "placement",
                 f"{mount} {'mounted' if node == owner else 'not mounted'}",
                 "the opposite",
-                "do not mount by hand; look at `crm_mon -1rf`",
+                "do not mount by hand; check `crm_mon -1rf`",
             )
         here = {
             address.split("/")[0]

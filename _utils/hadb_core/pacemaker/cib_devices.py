@@ -87,11 +87,15 @@ def answer(path: str, node: str, code: int, said: str) -> list[Finding]:
         What it printed.
     """
     if code == _OFF:
-        wrong = f"{path} says that its machine is off, but {node} is running: it would switch another one"
+        wrong = (
+            f"{path} says that its machine is off, but {node} is running: it would fence a different machine"
+        )
         return [_fault(wrong, f"correct `{path}:options`")]
     if code:
         lines = [line.strip() for line in said.splitlines() if line.strip()]
-        wrong = f"{path} does not tell the power of {node}: {lines[-1] if lines else f'exit code {code}'}"
+        wrong = (
+            f"{path} does not report the power state of {node}: {lines[-1] if lines else f'exit code {code}'}"
+        )
         return [_fault(wrong, f"correct `{path}`, or repair the device")]
     return []
 

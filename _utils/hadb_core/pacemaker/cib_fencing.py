@@ -177,7 +177,7 @@ def lone_level(document: Mapping[str, Any]) -> list[Finding]:
     """Return a warning where a BMC is all that can fence a node."""
     if not any("bmc" in known and len(_levels(document, node)) == 1 for node, known in document["nodes"].items()):
         return []
-    found = "only BMCs fence: when a server loses its power together with its BMC, the failover waits for a human"
+    found = "only BMCs fence: when a server loses its power together with its BMC, the failover waits for manual confirmation"
     return [Finding("cluster", "one-fencing-level", "", found, f"add {sbd.KEY} (docs/howto/sbd.md)")]
 
 

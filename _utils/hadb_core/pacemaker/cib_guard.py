@@ -142,5 +142,5 @@ def verify_errors(code: int, said: str) -> list[str]:
     if any("error:" in line for line in lines):
         return lines
     if code and not any("warning" in line.lower() for line in lines):
-        return lines or [f"crm_verify ended with exit code {code} without a word"]
+        return lines or [f"crm_verify exited with code {code} and no message"]
     return []

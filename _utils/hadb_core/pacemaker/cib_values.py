@@ -190,7 +190,7 @@ def property_fault(name: str, value: str) -> str:
     """Return what is wrong with a cluster property, or ``""``."""
     kind = PROPERTIES.get(old_property_name(name))
     if kind is None:
-        return f"unknown cluster property '{name}': Pacemaker ignores it without a word. Check the spelling"
+        return f"unknown cluster property '{name}': Pacemaker silently ignores it. Check the spelling"
     if isinstance(kind, tuple):
         return "" if value in kind else f"'{value}' is not possible; choose one of {', '.join(kind)}"
     reader, words = _READERS.get(kind, (str, ""))

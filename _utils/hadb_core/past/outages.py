@@ -130,7 +130,7 @@ def way(outage: Outage) -> str:
     elif not outage.source:
         moved = f"back on {outage.target}"
     elif outage.stood:
-        moved = f"stood still on {outage.target}"
+        moved = f"stalled on {outage.target}"
     elif outage.source == outage.target:
         moved = f"again on {outage.target}"
     else:

@@ -77,7 +77,7 @@ def _grants(path: str, grants: Mapping[str, str]) -> Iterator[str]:
             if right not in allowed:
                 closest = difflib.get_close_matches(right, sorted(allowed), 1) or ["ALL PRIVILEGES"]
                 where = f"{path}:{database}"
-                yield fault(where, f"{right!r} is no privilege on a database", line(where, closest[0]))
+                yield fault(where, f"{right!r} is not a database privilege", line(where, closest[0]))
 
 
 def _names_work(settings: Mapping[str, Any]) -> bool:
@@ -91,12 +91,12 @@ def _hosts(path: str, hosts: Any) -> Iterator[str]:
         if "/" in host and not _netmask(host):
             yield fault(
                 f"{path}:{index}",
-                f"is {host!r}, but the server knows networks of IPv4 only",
+                f"is {host!r}, but the server supports only IPv4 networks",
                 "'2001:db8:20::%'",
             )
         elif "/" not in host and not _HOST.fullmatch(host):
             yield (
-                f"{path}:{index}: is {host!r}, but the server looks up no names, so nobody could log in; "
+                f"{path}:{index}: is {host!r}, but the server does not resolve names, so nobody could log in; "
                 "write `'10.20.0.%'`, or `skip-name-resolve: false` under hadb:database:settings"
             )
 

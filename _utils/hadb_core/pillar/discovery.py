@@ -100,7 +100,7 @@ def pillar(seen: Seen, vip: str) -> str:
 
 
 def _head(seen: Seen) -> Iterator[str]:
-    yield "# Written by `salt-run hadb.discover` from what the two nodes told. Fill in what is marked with TODO, then `salt-run hadb.check`."
+    yield "# Written by `salt-run hadb.discover` from the two nodes' facts. Fill in what is marked with TODO, then `salt-run hadb.check`."
     yield "# It holds passwords: give it to these nodes and to the master's orchestrations only."
     yield "hadb:"
     yield "  nodes:"
@@ -114,7 +114,7 @@ def _head(seen: Seen) -> Iterator[str]:
             yield f"      links: [{', '.join(pair[number] for pair in links)}]"
         if number and names:
             own = ", ".join(f"{name}: {there}" for name, there in names.items())
-            yield f"      interfaces: {{{own}}}  # what this node calls them"
+            yield f"      interfaces: {{{own}}}  # their names on this node"
         yield "      bmc:"
         yield f"        address: {node['bmc'] or '# TODO: the system of this node does not know it'}"
         yield "        username: # TODO: an account with the right to switch the power"
@@ -152,7 +152,7 @@ def _without_cables(names: Sequence[str]) -> Iterator[str]:
     if not names:
         yield "    interfaces: # TODO: no direct cable was found between the nodes: [eth2, eth3], and `links` for each node above"
         return
-    yield "    # No direct cable was found between the nodes, so they hear each other in networks that they are both in."
+    yield "    # No direct cable was found between the nodes, so the heartbeat uses the networks that they share."
     yield f"    interfaces: [{', '.join(names)}]"
     yield "    manage: false  # the site configures them itself"
     if len(names) == 1:

@@ -51,7 +51,7 @@ def of_pillar(defaults: Document, os_family: Document, release: str, pillar: Any
     """
     if not pillar or not isinstance(pillar, Mapping):
         found = shown(pillar, SCHEMA) if pillar else "empty"
-        return [f"hadb: is {found}; write the keys below it with two blanks in front, as in pillar.example"]
+        return [f"hadb: is {found}; write the keys below it indented by two spaces, as in pillar.example"]
     try:
         faulty = faults(layers(defaults, os_family, release, pillar))
     except Invalid as error:
@@ -85,11 +85,7 @@ def _first(found: Iterable[str]) -> list[str]:
     there = {match[1] for one in listed if (match := _MOVED.search(one))}
     there |= {f"{match[1]}:{match[2]}" for one in listed if (match := _RENAMED.match(one))}
     kept = [one for one in listed if ": is missing" not in one or one.partition(": ")[0] not in there]
-    return (
-        [*kept[:_MOST], "hadb: has more faults than these; correct them first"]
-        if len(listed) > _MOST
-        else kept
-    )
+    return [*kept[:_MOST], "hadb: has more errors; correct these first"] if len(listed) > _MOST else kept
 
 
 def _unfit(document: Document) -> Iterator[str]:
@@ -128,7 +124,9 @@ def _redfish(document: Document) -> Iterator[str]:
     """Without the machine's own path the agent switches the last one that a BMC lists."""
     fencing = document["fencing"]
     if fencing.get("protocol") == "redfish" and fencing["agent"] == "fence_ipmilan":
-        yield fault("hadb:fencing:agent", "is fence_ipmilan, which speaks no Redfish", "agent: fence_hadb")
+        yield fault(
+            "hadb:fencing:agent", "is fence_ipmilan, which does not support Redfish", "agent: fence_hadb"
+        )
     if not ipmi_access.speaks_redfish(fencing):
         return
     for name, node in document["nodes"].items():

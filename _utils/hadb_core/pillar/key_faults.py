@@ -44,7 +44,7 @@ def unknown_key(key: Any, schema: Schema, path: str) -> str:
         return f"{where}: unknown key; rename it to `{meant[0]}`"
     elsewhere = [place for place in _places(plain) if place != f"{path}:{plain}"]
     if len(elsewhere) == 1:
-        return f"{where}: stands in the wrong place; move it to `{elsewhere[0]}`"
+        return f"{where}: is in the wrong place; move it to `{elsewhere[0]}`"
     return f"{where}: unknown key; remove it. Known here: {', '.join(sorted(known)) or 'none'}"
 
 

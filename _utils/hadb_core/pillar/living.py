@@ -82,7 +82,7 @@ def pillar(seen: Seen, told: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
         vg != _TODO or not mount.params["device"].startswith(("/dev/disk/", "-", "UUID=", "LABEL="))
     ):
         raise Refused(
-            f"{mount.name} mounts {mount.params['device']}, which is no logical volume on LUNs that both nodes see",
+            f"{mount.name} mounts {mount.params['device']}, which is not a logical volume on LUNs that both nodes see",
             "hadb needs LVM on shared LUNs: build a new pair and move the data, docs/howto/move-in.md",
         )
     bound = _bound(one["objects"], resources, {servers[0].name, mount.name})

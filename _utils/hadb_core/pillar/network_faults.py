@@ -128,7 +128,7 @@ def _bind(document: Document) -> Iterator[str]:
     if bind not in ("*", "0.0.0.0", "::") and _ip(bind) not in {
         _ip(vip["address"]) for vip in document["vips"].values()
     }:
-        yield fault("hadb:database:bind_address", f"is {bind!r}, which is no VIP", "bind_address: '*'")
+        yield fault("hadb:database:bind_address", f"is {bind!r}, which is not a VIP", "bind_address: '*'")
 
 
 def _ip(address: str) -> str:

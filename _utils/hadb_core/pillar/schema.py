@@ -45,7 +45,7 @@ HEARTBEAT = record(
         "prefix_length": number("Prefix length of the link networks, bits; for links of IPv6 64.", 1, 127)
         | {"reads": "prefix", "example": 24},
         "interfaces": listing(
-            "The interfaces that the cables are in, on both nodes; `nodes:NODE:interfaces` has what one of them calls otherwise.",
+            "The interfaces that the cables are in, on both nodes; use `nodes:NODE:interfaces` if one node names them differently.",
             _INTERFACE,
             minItems=1,
             maxItems=8,
@@ -59,7 +59,7 @@ HEARTBEAT = record(
                 )
                 # The kernel's numbers, Documentation/networking/bonding.rst.
                 | {"also": {"0": "balance-rr", "1": "active-backup", "4": "802.3ad"}},
-                "arp_interval": time("How often the peer is asked by ARP, ms.", "ms", 50, 10000),
+                "arp_interval": time("Interval of the ARP probes to the peer, ms.", "ms", 50, 10000),
             },
         ),
     },
@@ -105,12 +105,12 @@ COROSYNC = record(
                     "10.20.0.30",
                 ),
                 "minion": text(
-                    "Its minion id: hadb installs the daemon there and has the nodes' certificates signed. Left out: the site does.",
+                    "Its minion id: hadb installs the daemon there and has the nodes' certificates signed. Left out: you do both yourself.",
                     r"^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$",
                     "a minion id",
                     "witness",
                 ),
-                "port": number("Its TCP port, where the site's own has another than 5403.", 1, 65535),
+                "port": number("Its TCP port, if your own daemon does not use 5403.", 1, 65535),
                 "timeout": time(
                     "How often a node must reach it, ms; default 3000. Every failover waits 1.2 times as long, and "
                     "a node that is alone loses the vote when an answer is later than 0.8 times this.",
@@ -180,7 +180,7 @@ STORAGE = record(
             "size",
         ),
         "max_pause": time(
-            "Longest pause of the array that is ridden out, s. `no_path_retry` and the timeouts of the resources follow it. "
+            "Longest pause of the array that is tolerated, s. `no_path_retry` and the timeouts of the resources follow it. "
             "With `fencing:reservations` the default is 0: the second fencing level waits as long.",
             "s",
             0,
@@ -295,16 +295,16 @@ FENCING = record(
     "Fencing by the nodes' BMCs, over IPMI or Redfish.",
     {
         "agent": choice(
-            "Fence agent. fence_hadb succeeds as soon as the node is off and waits only for a rival that is alive.",
+            "Fence agent. fence_hadb succeeds as soon as the node is off and applies the fencing delay only if the peer is alive.",
             "fence_hadb",
             "fence_ipmilan",
             "fence_redfish",
         ),
         "protocol": choice(
-            "What fence_hadb speaks with the BMCs; redfish needs `bmc:system`.", "ipmi", "redfish"
+            "The protocol that fence_hadb uses for the BMCs; redfish needs `bmc:system`.", "ipmi", "redfish"
         ),
         "action": choice(
-            "reboot: the fenced node comes back by itself. off: it stays off until a human looks.",
+            "reboot: the fenced node comes back by itself. off: it stays off until an operator powers it on.",
             "reboot",
             "off",
         ),
@@ -315,9 +315,9 @@ FENCING = record(
             "enum": [3, 17],
             "example": 17,
         },
-        "privlvl": choice("Privilege level asked for.", "operator", "administrator")
+        "privlvl": choice("IPMI privilege level.", "operator", "administrator")
         | {"also": {"admin": "administrator"}},
-        "monitor_interval": time("How often each BMC is asked, s.", "s", 10, 3600),
+        "monitor_interval": time("Interval of each BMC's monitor, s.", "s", 10, 3600),
         "timeout": time(
             "Time limit of one power command, s; default: 20 for fence_hadb, 60 for the others.",
             "s",
@@ -373,14 +373,14 @@ _OPERATIONS = mapping(
             "interval": time("How often, s; monitors only.", "s", 1, 3600),
             "depth": number("OCF_CHECK_LEVEL of a monitor.", 0, 30),
             "query_timeout": time(
-                "Monitor of the server: one that neither answers nor waits for its disk for so long hangs, s; default 6.",
+                "Monitors only. The server counts as hung if it neither answers nor waits for its disk for this long, s; default 6.",
                 "s",
                 2,
                 600,
             )
             | {"example": 6},
             "on_fail": choice(
-                "What a failure leads to.", "restart", "fence", "block", "ignore", "stop", "standby"
+                "Pacemaker's response to a failure.", "restart", "fence", "block", "ignore", "stop", "standby"
             ),
         },
     ),
@@ -411,7 +411,7 @@ PACEMAKER = record(
                 "type": ["string", "integer", "boolean"],
                 "description": "Value.",
                 "pattern": r"^[A-Za-z0-9_.:%+-]*$",
-                "meaning": "a value without blanks and quotes",
+                "meaning": "a value without spaces or quotes",
                 "example": "600s",
             },
         },
@@ -457,7 +457,8 @@ SCHEMA: Schema = {
             "nodes": mapping("The two database nodes.", NODE, minProperties=2, maxProperties=2)
             | {"example": _NODES},
             "bootstrap_node": name(
-                "Where the once-only steps run at first; default: the first node by name.", "db1"
+                "The node that runs the once-only steps of a new cluster; default: the first node by name.",
+                "db1",
             ),
             "saltenv": name("Salt environment of the formula; needed only where several have it.", "prod"),
             "heartbeat": HEARTBEAT,

@@ -32,9 +32,9 @@ ACCOUNT = record(
     "A database account.",
     {
         "password": secret("Its password.", 79),
-        "old_password": secret("The one before; both work until this line is removed.", 79),
+        "old_password": secret("The previous password; both work until this line is removed.", 79),
         "hosts": listing(
-            "Where it may come from.",
+            "The hosts that it may connect from.",
             text(
                 "Host pattern.",
                 r"^[A-Za-z0-9%_.:/-]{1,60}$",
@@ -175,7 +175,7 @@ OFFSITE = record(
     "An encrypted copy of backups and binlogs off the site, by restic.",
     {
         "repository": text(
-            "Where, as restic writes it. It is initialised if it does not exist.",
+            "The repository, in restic's syntax. It is initialised if it does not exist.",
             r"^(s3:[^\s@]+|swift:[^\s@]+|sftp:(//)?[A-Za-z0-9\[][^\s\"',]*[:/][^\s\"',]+)$",
             "a restic repository that begins with s3:, swift: or sftp:",
             "sftp:backup@vault.example.org:/srv/restic",
@@ -199,7 +199,7 @@ OFFSITE = record(
             "a public key, as in the server's /etc/ssh/ssh_host_ed25519_key.pub",
             "ssh-ed25519 AAAA",
         ),
-        "every": time("Between two copies; default 15 minutes.", "s", 60, 86400),
+        "every": time("Interval between two copies; default 15 minutes.", "s", 60, 86400),
         "keep_days": number("Retention: the last snapshot of so many days is kept; default 30.", 1, 3660),
     },
     ("repository", "password"),
@@ -209,10 +209,11 @@ BACKUP = record(
     "A nightly backup of the database, by the server's own tool.",
     {
         "directory": path(
-            "Where: a share that both nodes have, or a disk of each. Left out: no backups.", "/backup"
+            "The backup directory: a share that both nodes mount, or a local disk on each. Left out: no backups.",
+            "/backup",
         ),
         "at": text(
-            "When, in the nodes' own time.",
+            "Time of the nightly backup, in the nodes' time zone.",
             r"^([01][0-9]|2[0-3]):[0-5][0-9]$",
             "a time of day such as '02:30'",
             "'02:30'",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hadb_core.pillar.schema_kinds import address, interface, listing, mapping, name, record, secret, text
 
-_PARAMETER = {"names": r"^[a-z][a-z0-9_]{0,63}$", "called": "small letters, digits and _"}
+_PARAMETER = {"names": r"^[a-z][a-z0-9_]{0,63}$", "called": "lower-case letters, digits and _"}
 
 DEVICE = record(
     "A fence device: a PDU, a chassis, a hypervisor.",
@@ -30,7 +30,7 @@ DEVICE = record(
         },
         "secrets": {
             "type": "object",
-            "description": "Those of its parameters that nobody may see.",
+            "description": "The agent's secret parameters, such as passwords.",
             **_PARAMETER,
             "example": {"password": "..."},
             "additionalProperties": secret("Value.", 128, 1),
@@ -51,7 +51,7 @@ NODE = record(
             maxItems=8,
         ),
         "interfaces": mapping(
-            "What this node calls an interface that the rest of the pillar names otherwise.",
+            "This node's own name for an interface, if it differs from the name in the rest of the pillar.",
             interface("Its name on this node."),
         )
         | {"example": {"eth2": "ens2f0"}},
@@ -74,14 +74,14 @@ NODE = record(
                     "/redfish/v1/Systems/1",
                 ),
                 "new_password": secret(
-                    "The one to change to, with `salt-run hadb.rotate apply=True`; then make it `password`.",
+                    "The next password. Set it with `salt-run hadb.rotate apply=True`; then make it `password`.",
                     20,
                 ),
             },
             ("address", "username", "password"),
         ),
         "fencing": mapping(
-            "Other fence devices, by names of your own. They count where the BMC fails or there is none, and all of them have to succeed.",
+            "Other fence devices, under names that you choose. They are used if the BMC fails or there is none. All of them must succeed.",
             DEVICE,
             minProperties=1,
         )

@@ -32,7 +32,7 @@ def cause(value: Any, key: str, meaning: str) -> str:
 
 def _seen(value: Any, meaning: str) -> str:
     if value is None or value == "":
-        return "is empty; one that begins with # has to stand in quotes"
+        return "is empty; one that begins with # must be quoted"
     if isinstance(value, bool | int | float):
         return "was changed by YAML, which read a number or true or false; put it in quotes"
     if isinstance(value, bytes):
@@ -44,11 +44,11 @@ def _seen(value: Any, meaning: str) -> str:
 
 def _text(value: str) -> str:
     if value[0] in _QUOTES or value[-1] in _QUOTES:
-        return "stands in typographic quotes"
+        return "is in typographic quotes"
     if "\n" in value.strip():
         return "has several lines"
     if re.search(r"\s", value):
-        return "has a blank in it"
+        return "contains a space"
     if not value.isascii():
         return "has a character that is not ASCII"
     return "is too short, too long or has other characters"

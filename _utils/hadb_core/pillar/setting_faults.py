@@ -19,11 +19,13 @@ def faults(database: Mapping[str, Any]) -> Iterator[str]:
     for key, value in settings.items():
         if bare(key).endswith(SIZES) and str(value).endswith("%"):
             yield fault(
-                f"{_PATH}:{key}", f"is {value!r}, but the server knows no share of the memory", f"{key}: 8G"
+                f"{_PATH}:{key}",
+                f"is {value!r}, but the server does not accept a percentage of the memory",
+                f"{key}: 8G",
             )
     for key, value in settings.items() if "tls" in database else ():
         if db_tls.SETTINGS.get(bare(key), value) != value:
-            yield f"{_PATH}:{key}: {db_tls.WHERE} sets this too; remove one of both"
+            yield f"{_PATH}:{key}: {db_tls.WHERE} sets this too; remove one of them"
     own = {bare(key): str(value) for key, value in settings.items()}
     yield from _collation(f"{_PATH}:collation-server", own.get(CHARSET), own.get(COLLATION))
     for name, options in database["databases"].items():
@@ -34,4 +36,4 @@ def faults(database: Mapping[str, Any]) -> Iterator[str]:
 def _collation(path: str, charset: str | None, collation: str | None) -> Iterator[str]:
     if charset and collation and not fits(charset, collation):
         right = "binary" if charset == "binary" else f"{charset}_general_ci"
-        yield fault(path, f"{collation} is no collation of the character set {charset}", line(path, right))
+        yield fault(path, f"{collation} is not a collation of the character set {charset}", line(path, right))

@@ -126,7 +126,7 @@ def _no_address(value: Any, schema: Schema, path: str) -> str:
             f"is {shown(value, schema)}, but must be an IP address, not a name",
             line(path, example(schema)),
         )
-    why = "has a prefix length" if "/" in text else "has zeros in front, which some programs read as octal"
+    why = "has a prefix length" if "/" in text else "has leading zeros, which some programs read as octal"
     return fault(path, f"is {shown(value, schema)}, which {why}", line(path, alone))
 
 

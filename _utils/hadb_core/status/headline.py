@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from hadb_core.findings import cleanup
+from hadb_core.findings import cleanup, runbook
 from hadb_core.resources import SERVER
 
 _CODES = {"OK": 0, "WARNING": 1, "DOWN": 2, "UNKNOWN": 3}
@@ -33,34 +33,33 @@ def line(
         Why the active node cannot be fenced, with the remedy, where that is known.
     """
     if cluster is None:
-        return f"UNKNOWN: nobody can tell where the database is; {next(iter(why), 'see nodes')}"
+        return f"UNKNOWN: cannot tell where the database is; {next(iter(why), 'see nodes')}"
     if where not in cluster["nodes"]:
         word = "DOWN" if where == "stopped" else "UNKNOWN"
-        return f"{word}: the database is {where}; {next(iter(why), 'see nodes')}"
+        entry = runbook("the-database-does-not-start" if where == "stopped" else "unclean-offline")
+        return f"{word}: the database is {where}; {next(iter(why), 'see nodes')}{entry}"
     runs = f"database on {where}"
     for one in (takeover or {}).get("findings", ()):
         if one["severity"] == "down":
-            return f"DOWN: {runs}, but clients are not served: {one['found']}; {one['remedy']}"
+            return f"DOWN: {runs}, but clients are not served: {_described(one, ';')}"
     # Pacemaker names the node from the first moment of a start to the last of a stop.
     if (role := cluster["resources"].get(SERVER, {}).get("role")) in ("Starting", "Stopping"):
-        return f"DOWN: {runs}, but clients are not served: the server is {role.lower()}; wait, then ask again"
-    if takeover is None:
         return (
-            f"WARNING: {runs}; nobody can tell whether the other node can take over: `salt-run hadb.verify`"
+            f"DOWN: {runs}, but clients are not served: the server is {role.lower()}; wait, then check again"
         )
+    if takeover is None:
+        return f"WARNING: {runs}; cannot tell whether the other node can take over: `salt-run hadb.verify`"
     node = takeover["node"]
     if not takeover["ready"]:
-        reason = next(
-            (f"{one['found']}; {one['remedy']}" for one in takeover["obstacles"]), "`salt-run hadb.verify`"
-        )
+        reason = next((_described(one, ";") for one in takeover["obstacles"]), "`salt-run hadb.verify`")
         return f"WARNING: {runs}, {node} cannot take over: {reason}"
     if device := idle_fence(cluster, where):
         why_not = bmc or f"{device} is stopped; fix {'its BMC' if device == f'fence-{where}' else 'it'}"
         ready = [name for name, one in fences(cluster, where).items() if one["active"] and not one["failed"]]
         could = f"could fence it only by {', '.join(ready)}" if ready else "cannot fence it"
-        return f"WARNING: {runs}, {node} {could}: {why_not}, then {cleanup(device)}"
+        return f"WARNING: {runs}, {node} {could}: {why_not}, then {cleanup(device)}{runbook('fence-device')}"
     for one in takeover.get("findings", ()):
-        return f"WARNING: {runs}, {node} can take over; {one['found']}: {one['remedy']}"
+        return f"WARNING: {runs}, {node} can take over; {_described(one, ':')}"
     return f"OK: {runs}, {node} can take over"
 
 
@@ -89,3 +88,8 @@ def code(status: str) -> int:
 def badness(status: str) -> int:
     """Return how bad a headline is beside others: a stopped database comes first, then what nobody knows."""
     return _RANK.index(code(status))
+
+
+def _described(finding: Mapping[str, Any], separator: str) -> str:
+    # A node that still has the modules of 0.1.0 reports no code.
+    return f"{finding['found']}{separator} {finding['remedy']}{runbook(finding.get('code', ''))}"

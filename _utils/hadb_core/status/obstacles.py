@@ -129,7 +129,7 @@ def _refused_probes(state: Mapping[str, Any], left: Collection[str], node: str) 
         if name in left and one["node"] == node:
             yield finding(
                 "probe-failed",
-                f"{name} could not be looked for there when the node joined ({one['reason'] or one['status']})",
+                f"{name} could not be probed there when the node joined ({one['reason'] or one['status']})",
                 f"fix that, then {cleanup(name)}",
             )
 

@@ -189,13 +189,13 @@ class Readiness:
     def _nics(self) -> Iterator[Finding]:
         for nic in self._needs.nics:
             if not (self._needs.root / "sys/class/net" / nic).exists():
-                remedy = "`ip link` there shows its name, which belongs into hadb:vips:*:interface"
+                remedy = "`ip link` there shows its name, which belongs in hadb:vips:*:interface"
                 yield finding("network-lost", f"there is no interface {nic} for the VIPs", remedy)
 
     def _root_filesystem(self) -> Iterator[Finding]:
         if (mount := self._mount("/")) and "ro" in mount[3].split(","):
             remedy = "`journalctl -k` there names the error of its disk"
-            yield finding("root-read-only", "the root filesystem takes no writes", remedy)
+            yield finding("root-read-only", "the root filesystem is read-only", remedy)
         for place in places.space([str(self._needs.root), str(self._needs.root / "var")]):
             yield from storage_ready.crowded(place, self._needs.mount_point)
 

@@ -53,5 +53,5 @@ def of_heartbeat(run_all: RunAll, configuration: str = notices.OF_COROSYNC) -> l
     # An idle cluster holds its token for a fifth of that time.
     if silent < max(notices.TOLD * 1000, token // 2):
         return []
-    found = f"there has been no heartbeat for {silent // 1000} s, and Corosync has not given the other node up yet"
+    found = f"there has been no heartbeat for {silent // 1000} s, and Corosync has not yet declared the other node lost"
     return [finding("heartbeat-silent", found, "wait; hadb:corosync:token and consensus say for how long")]

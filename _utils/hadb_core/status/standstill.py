@@ -125,7 +125,7 @@ def _membership(cluster: Cluster) -> Iterator[str]:
         away = ", ".join(name for name, node in cluster["nodes"].items() if not node["online"])
         yield (
             f"There is no quorum without {away}: after both nodes were down each waits for the other one (wait_for_all). Start it; "
-            "if it is certain to stay off, docs/runbook.md has the way to go on without it. With a quorum device: start that"
+            "if it is certain to stay off, docs/runbook.md explains how to continue without it. With a quorum device: start that"
         )
     for name, node in cluster["nodes"].items():
         if node["pending"]:
@@ -152,14 +152,14 @@ def _fencing(cluster: Cluster) -> Iterator[str]:
                 f"Fencing {name} failed at {ended['when']}{told}: does its BMC answer? "
                 f"Once it is repaired, {cleanup(f'fence-{name}')} lets Pacemaker try again at once"
             )
-            yield f"Only if you have looked and {name} is off: `stonith_admin --confirm={name}`"
+            yield f"Only if you have verified that {name} is off: `stonith_admin --confirm={name}`"
 
 
 def _actions(cluster: Cluster) -> Iterator[str]:
     for name, resource in cluster["resources"].items():
         action, node = _UNDER_WAY.get(resource["role"]), resource["node"]
         if action and node and cluster["nodes"][node]["online"]:
-            first = "; it is fenced once that has ended" if cluster["nodes"][node]["unclean"] else ""
+            first = "; it is fenced once that has finished" if cluster["nodes"][node]["unclean"] else ""
             yield f"The {action} of {name} is under way on {node}{first}"
 
 

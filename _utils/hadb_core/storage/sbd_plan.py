@@ -79,7 +79,7 @@ def _disarming(node: str, seen: Seen) -> Iterator[Step]:
     if seen["holds_pacemaker"]:
         raise Refused(
             f"Pacemaker on {node} has run since before the adoption, and would wait for sbd when it stops",
-            f"`salt-run hadb.maintain {node}`, reboot it, bring it online with `done=True`, then the same again",
+            f"`salt-run hadb.maintain {node}`, reboot it, bring it online with `done=True`, then run this again",
         )
     yield Step("disarm", f"sbd on {node}", f"watches LUN {seen['wwid']}", "off", {"node": node})
 

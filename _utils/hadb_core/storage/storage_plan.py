@@ -73,7 +73,7 @@ def plan_vg(luns: Sequence[Lun], report: Report, wanted: Wanted, vg: str, multip
     have = known_vg(luns, report, wanted, vg)
     outside = [lun["wwid"] for lun in chosen(luns, wanted) if stage(lun, vg) < Stage.MEMBER]
     if have is None and not outside:
-        return Plan(remarks=(f"LUN {', '.join(one['wwid'] for one in wanted)} is taken for {vg} by its partition's "
+        return Plan(remarks=(f"LUN {', '.join(one['wwid'] for one in wanted)} is recognised as {vg} by its partition's "
                              "name; lvm2 is not installed here to tell",))
     if have is None:
         return Plan((Step("vgcreate", f"vg {vg}", None, f"on LUN {', '.join(outside)}",

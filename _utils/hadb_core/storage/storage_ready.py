@@ -41,7 +41,7 @@ def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Fin
         names = ", ".join(facts["mount_point"]["entries"][:3])
         yield finding(
             "hidden-files",
-            f"files lie in {point} on the local disk: {names}",
+            f"there are files in {point} on the local disk: {names}",
             "move them away: the volume hides them once it is mounted",
         )
     if facts.get("type") not in (None, "", wanted_type := document["storage"]["filesystem"]["type"]):
@@ -56,7 +56,7 @@ def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Fin
         yield finding(
             "filesystem-errors",
             f"the filesystem at {point} has recorded {facts['errors']} errors",
-            "look into `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
+            "check `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
         )
 
 
@@ -109,7 +109,7 @@ def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[F
         owner = volume["system_id"] or "nobody"
         yield finding(
             "volume-foreign",
-            f"volume group {name} belongs to {owner}, which is no node of this cluster",
+            f"volume group {name} belongs to {owner}, which is not a node of this cluster",
             "`salt-run hadb.verify` says how to take it back",
         )
 
@@ -138,7 +138,7 @@ def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
             remedy = (
                 "add a LUN and run `hadb.orch.grow`, or delete data"
                 if place["path"] == point
-                else f"`du -xh {place['path']} | sort -h | tail` shows what takes it"
+                else f"`du -xh {place['path']} | sort -h | tail` shows what uses the space"
             )
             told = "is full" if used >= _FULL else "is filling up"
             yield finding(

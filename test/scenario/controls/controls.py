@@ -23,9 +23,9 @@ CONTROLS = (
             node.pillar_says("hadb:pacemaker:operations:fs:stop", {"on_fail": "ignore"})),
     # Fencing.
     Control("bmc-password-changed", "fencing", "somebody changed the password of the active node's BMC", VERIFY,
-            r"BMC \S+ of db\d: the BMC knows another password[^;]*$", node.bmc_has_another_password),
+            r"BMC \S+ of db\d: the BMC has a different password[^;]*$", node.bmc_has_another_password),
     Control("bmc-password-file-wrong", "fencing", "the passive node's files have another password for the BMCs", VERIFY,
-            r"the BMC knows another password than /etc/hadb/bmc/\S+ on db\d; the pillar's is right", node.forgotten_password),
+            r"the BMC has a different password than /etc/hadb/bmc/\S+ on db\d; the pillar's is right", node.forgotten_password),
     Control("fencing-off", "fencing", "stonith-enabled is false", "active powered off",
             r"^I4: the cluster says that it fenced none; expected db\d$", edited(with_property("stonith-enabled", "false"))),
     Control("fence-agent-lies", "fencing", "the fence agent says that it has switched off, and has not", "active frozen",

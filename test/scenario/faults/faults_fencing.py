@@ -43,7 +43,7 @@ def change_password(stage: Stage) -> None:
         until(lambda: stage.failed(device, stage.passive), TOLD_SECONDS, "nobody tells that the password is wrong", POLL)
         since = round(time.monotonic() - began) + 5
         said = lab.ask(stage.passive, f"journalctl --quiet --no-pager --unit=pacemaker --since=-{since}s").stdout
-        assert "knows another password" in said, "the reason is not in the journal"
+        assert "has a different password" in said, "the reason is not in the journal"
     finally:
         bmc_password.change(lab, stage.active, _OTHER_PASSWORD, ours)
     clean_up(lab, [device])
@@ -72,7 +72,7 @@ def confirm_by_hand(stage: Stage) -> None:
     lab.verb("power", stage.active, "off")
     _stay_blocked(stage)
     confirm = f"stonith_admin --confirm={stage.active}"
-    stage.wait_told(f"Only if you have looked and {stage.active} is off: `{confirm}`")
+    stage.wait_told(f"Only if you have verified that {stage.active} is off: `{confirm}`")
     lab.ask(stage.passive, confirm)
     stage.wait_home(stage.passive)
     # What was under way when the human spoke must not meet a BMC that answers again, and a node that has returned.

@@ -37,12 +37,12 @@ def ridden_out(stage: Stage, cause: str) -> Iterator[None]:
     stage.watch(CALM)
     assert stage.server(stage.active) == server, "the server was restarted or moved"
     last = stage.lab.runner("history", "days=0.01")["history"][-1]
-    assert f"stood still on {stage.active}" in last and cause in last, last
+    assert f"stalled on {stage.active}" in last and cause in last, last
 
 
 def pause_array(stage: Stage) -> None:
     """The array stands still for both nodes, as in a controller failover."""
-    with ridden_out(stage, "storage stood still"):
+    with ridden_out(stage, "storage stalled"):
         stage.lab.verb("freeze", stage.lab.array)
         time.sleep(_PAUSE)
         stage.lab.verb("thaw", stage.lab.array)
@@ -65,7 +65,7 @@ def return_unevenly(stage: Stage) -> None:
 def freeze_filesystem(stage: Stage) -> None:
     """The filesystem is frozen under a server that logs each query, so that even its monitor waits for the disk."""
     lab, log = stage.lab, "mariadb --execute 'SET GLOBAL general_log = {}'"
-    with ridden_out(stage, "storage stood still"):
+    with ridden_out(stage, "storage stalled"):
         lab.ask(stage.active, f"{log.format(1)} && fsfreeze --freeze {lab.mount}")
         try:
             time.sleep(_FROZEN)

@@ -43,11 +43,11 @@ def update_concurrently(stage: Stage) -> None:
 def block_commits(stage: Stage) -> None:
     """Somebody holds a global read lock: everybody tells, and nobody kills the server."""
     lab, hold = stage.lab, f"FLUSH TABLES WITH READ LOCK; DO SLEEP({_LOCKED})"
-    with ridden_out(stage, "commits stood still"):
+    with ridden_out(stage, "commits stalled"):
         lab.ask(stage.active, f"systemd-run --quiet --collect --unit=hadb-lock mariadb --execute '{hold}'")
-        stage.wait_told("commits stand still")
+        stage.wait_told("commits are stalled")
         verified = lab.runner("verify")
-        assert "commits stand still" in verified["clients"], verified
+        assert "commits are stalled" in verified["clients"], verified
         # The lock lasts until both have answered, however slow the master is. The server ends the session of a
         # sleeping client that has gone.
         lab.ask(stage.active, "systemctl stop hadb-lock", check=False)

@@ -127,7 +127,7 @@ WAYS = (
         "rm /dbmnt && mv /srv/unfit /dbmnt"),
     Way("without a server", "server.* is .*installed", f"chmod a-x {_SERVER}", f"chmod a+x {_SERVER}"),
     Way("without an agent", "agents? .*server", f"mv {_AGENT} /root", f"mv /root/server {_AGENT}", stuck=True),
-    Way("joined without an agent", "could not be looked for there",
+    Way("joined without an agent", "could not be probed there",
         f"mv {_AGENT} /root; systemctl restart pacemaker; {_LOOKED}; mv /root/server {_AGENT}", "crm resource cleanup db-server {passive}"),
     edited("a setting misspelt", "max_conections", "/etc/hadb/my.cnf", "echo max_conections=500 >>{0}"),
     edited("too little memory", "innodb_buffer_pool_size", "/etc/hadb/my.cnf", "echo innodb_buffer_pool_size=64G >>{0}"),

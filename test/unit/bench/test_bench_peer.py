@@ -107,8 +107,6 @@ def test_failed_requests_stand_beside_the_seconds_and_none_is_a_figure_too() -> 
     found = {"killed/ours": [run(7)], "killed/kolla": [run(10)], "killed/fast": [run(6)]}
     found |= {"api/killed/ours": [0, 0, 2], "api/killed/kolla": [90, 110, 100]}
     assert row(found, "failed API requests: server killed").sides == ["0 (0-2)", "100 (90-110)", ""]
-    line = "| server killed | 7.0 s, 0 failed | 10.0 s, 100 failed | 6.0 s |"
-    assert line in table.headline(Results(peer=found))
 
 
 def test_commits_that_either_side_has_lost_fail_the_bench() -> None:

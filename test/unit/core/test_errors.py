@@ -14,14 +14,14 @@ from hadb_core.errors import CommandFailed, HadbError, Invalid, NotProven, Refus
 ])  # fmt: skip
 def test_a_failed_command_is_told_by_what_it_printed_last(out, err, said):
     error = CommandFailed(["vgs", "--reportformat", "json"], 5, out, err)
-    assert str(error) == f"`vgs --reportformat json` ended with exit code 5: {said}"
+    assert str(error) == f"`vgs --reportformat json` exited with code 5: {said}"
     assert (error.argv, error.code, error.out, error.err) == (("vgs", "--reportformat", "json"), 5, out, err)
 
 
 def test_a_command_may_have_printed_nothing_that_is_known():
     error = CommandFailed(["true"], 1)
     assert (error.out, error.err, str(error)) == snapshot(
-        ("", "", "`true` ended with exit code 1: it printed nothing")
+        ("", "", "`true` exited with code 1: it printed nothing")
     )
 
 
@@ -51,7 +51,7 @@ def test_a_refusal_names_its_remedy_if_there_is_one():
 def test_what_was_done_and_does_not_hold_is_told_with_the_remedy():
     error = NotProven("grown", "the filesystem is still small", "grow it by hand")
     assert str(error) == snapshot(
-        "grown, but it does not hold: the filesystem is still small. What to do: grow it by hand"
+        "grown, but the check failed: the filesystem is still small. What to do: grow it by hand"
     )
     assert (error.done, error.found, error.remedy) == snapshot(
         ("grown", "the filesystem is still small", "grow it by hand")

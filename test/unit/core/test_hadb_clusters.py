@@ -84,7 +84,7 @@ def test_what_names_no_cluster_or_two_is_refused_with_what_there_is(pillars: dic
     with pytest.raises(Refused) as none:
         hadb_clusters.pillar(OPTS, "sout")
     assert str(none.value) == snapshot(
-        "this master knows no minion and no cluster 'sout'. What to do: name one of north (b1.example.org and b2.example.org), nova-db (c1 and c2), nova-db (d1 and d2), south (a1 and a2)"
+        "this master has no minion or cluster named 'sout'. What to do: name one of north (b1.example.org and b2.example.org), nova-db (c1 and c2), nova-db (d1 and d2), south (a1 and a2)"
     )
 
 

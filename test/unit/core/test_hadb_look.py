@@ -107,7 +107,7 @@ def test_where_something_is_due_the_steps_ask_for_themselves(states: Any) -> Non
 def test_a_node_with_other_modules_has_to_be_brought_up_to_date() -> None:
     master = looked()
     master.answers["hadb_look"]["db2"] = {"hadb.version": OTHER}
-    assert work_found(master)["comment"] == "Not yet done: db2 has other modules than the master"
+    assert work_found(master)["comment"] == "Not yet done: db2 has different modules than the master"
 
 
 def test_a_silent_node_ends_the_run_at_once() -> None:

@@ -305,7 +305,7 @@ def test_a_node_whose_upgrade_is_unfinished_does_not_come_online(operator, monke
     operator.nodes.answers["hadb_half_installed"] = [both(True), both({"ret": False})]
     assert "half installed" in operator.runner.maintain("db2", done=True)["error"]
     operator.nodes.answers |= {"file_file_exists": both(True), "file_lstat": both({"st_mtime": 300.0})}
-    assert "has not ended with a reboot" in operator.runner.maintain("db2", done=True)["error"]
+    assert "did not finish with a reboot" in operator.runner.maintain("db2", done=True)["error"]
     assert operator.done == []
 
 
@@ -400,7 +400,7 @@ def test_what_only_a_start_changes_costs_one_switchover(operator: Operator) -> N
         "outage": "7.4 s",
     }
     operator.nodes.answers["dbinstance_pending"] = {"db2": STATIC}
-    assert "still waiting are performance_schema" in operator.runner.pending(apply=True)["error"]
+    assert "still pending: performance_schema" in operator.runner.pending(apply=True)["error"]
     operator.foreseen(BANNED)
     assert "db2 cannot take over, so nothing was moved" in operator.runner.pending(apply=True)["error"]
 

@@ -300,7 +300,7 @@ def test_the_status_tells_a_node_without_cluster_and_asks_the_other_one(master, 
 def test_what_no_node_knows_is_unknown_not_stopped(master):
     assert master.runner.status() == snapshot(
         {
-            "cluster": "UNKNOWN: nobody can tell where the database is; see nodes",
+            "cluster": "UNKNOWN: cannot tell where the database is; see nodes",
             "nodes": {
                 "db1": "no answer from its Salt minion: check that the node is up and salt-minion is running",
                 "db2": "no answer from its Salt minion: check that the node is up and salt-minion is running",
@@ -320,7 +320,7 @@ def test_what_no_node_knows_is_unknown_not_stopped(master):
 def test_the_line_names_the_silent_node_where_the_other_one_has_no_pacemaker(master):
     master.facts = {"db1": {"cluster": {"running": False, "reason": "there is no CIB", "holds": []}}}
     assert master.runner.status()["cluster"] == (
-        "UNKNOWN: nobody can tell where the database is; db2: no answer from its Salt minion"
+        "UNKNOWN: cannot tell where the database is; db2: no answer from its Salt minion"
     )
 
 
@@ -335,7 +335,7 @@ def test_minions_may_have_other_names_than_their_nodes(master):
 # What verify says of the lab's site, which has no SBD.
 LONE = (
     "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, "
-    "the failover waits for a human. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
+    "the failover waits for manual confirmation. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
 )
 PROVEN = dict.fromkeys(proofs.TOPICS.keys() - {"sbd"}, "proven") | {"warnings": LONE}
 
@@ -373,7 +373,7 @@ def test_a_master_without_pillar_is_told_where_to_give_it(master, verb):
 def test_why_the_active_node_cannot_be_fenced_is_said_as_its_bmc_says_it(master):
     master.facts = whole()
     wrong = {
-        "found": "the BMC knows another password",
+        "found": "the BMC has a different password",
         "remedy": "correct hadb:nodes:db1:bmc:password",
         "warning": False,
     }
@@ -384,8 +384,8 @@ def test_why_the_active_node_cannot_be_fenced_is_said_as_its_bmc_says_it(master)
     status = master.runner.status()
     assert (status["retcode"], status["cluster"]) == (
         1,
-        "WARNING: database on db1, db2 cannot fence it: the BMC knows another password; correct hadb:nodes:db1:bmc:password, "
-        "then `salt-call --local pacemaker.cleanup fence-db1`",
+        "WARNING: database on db1, db2 cannot fence it: the BMC has a different password; correct hadb:nodes:db1:bmc:password, "
+        "then `salt-call --local pacemaker.cleanup fence-db1` (docs/runbook.md#fence-device)",
     )
 
 
@@ -532,7 +532,7 @@ def test_the_check_names_what_speaks_against_going_on(master):
         {
             "pillar": "valid",
             "warnings": [
-                "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, the failover waits for a human. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
+                "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, the failover waits for manual confirmation. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
             ],
             "preflight": "db1, name: expected host name db1; found web1. What to do: the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
             "retcode": 1,

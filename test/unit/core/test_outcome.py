@@ -81,7 +81,7 @@ def test_a_failing_effect_names_the_change_under_way():
 
     ret = converge("thing", plan=lambda: Plan((STEP,)), apply=fail, test=False, done="")
     assert ret["comment"] == snapshot(
-        "`make it` ended with exit code 5: no space\nIt happened while changing: thing"
+        "`make it` exited with code 5: no space\nIt happened while changing: thing"
     )
 
 
@@ -98,7 +98,7 @@ def test_all_that_was_being_changed_when_it_failed_is_named():
 def test_what_is_left_and_what_would_be_done_is_told():
     assert run(World(), test=True)["comment"] == "Would change: thing"
     assert run(World(works=False))["comment"] == snapshot(
-        "Done, but read again this is still not as wanted: thing"
+        "The change was made, but a second check still finds differences: thing"
     )
 
 

@@ -214,7 +214,7 @@ def test_of_a_name_and_a_pillar():
 def test_of_a_salt_with_known_holes(version, floor):
     assert of_db2({"salt": version}) == ([
         f"db2, salt: expected Salt {floor} or newer; found {version}. "
-        "What to do: upgrade: older releases have known remote holes"] if floor else [])  # fmt: skip
+        "What to do: upgrade: older releases have known remote vulnerabilities"] if floor else [])  # fmt: skip
 
 
 def test_of_modules_that_differ():
@@ -248,13 +248,13 @@ def test_of_interfaces_that_the_node_does_not_have():
     assert of_db2({"interfaces": {"lo": [], "eth0": []}}) == snapshot(
         [
             "db2, network: expected the interface vec1; found only eth0, lo. "
-            "What to do: correct hadb:heartbeat:interfaces or the node's network; where only this node calls it otherwise, "
+            "What to do: correct hadb:heartbeat:interfaces or the node's network; if only this node names it differently, "
             "write `interfaces: {vec1: ...}` under hadb:nodes:db2",
             "db2, network: expected the interface vec2; found only eth0, lo. "
-            "What to do: correct hadb:heartbeat:interfaces or the node's network; where only this node calls it otherwise, "
+            "What to do: correct hadb:heartbeat:interfaces or the node's network; if only this node names it differently, "
             "write `interfaces: {vec2: ...}` under hadb:nodes:db2",
             "db2, network: expected the interface vec0; found only eth0, lo. "
-            "What to do: correct hadb:vips:glance:interface or the node's network; where only this node calls it otherwise, "
+            "What to do: correct hadb:vips:glance:interface or the node's network; if only this node names it differently, "
             "write `interfaces: {vec0: ...}` under hadb:nodes:db2",
         ]
     )

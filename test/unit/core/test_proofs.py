@@ -51,7 +51,7 @@ def test_a_standby_that_would_let_no_client_in_is_told_while_all_is_well():
     facts = whole()
     facts["db2"]["system"]["unlinked"] = ["vec0", "vec3"]
     assert said("nodes", facts).startswith(
-        "db2, network: expected a link at vec0, where clients come in; found none"
+        "db2, network: expected a link on vec0, where clients come in; found none"
     )
 
 
@@ -156,13 +156,13 @@ def test_a_node_that_would_start_with_another_file_is_found_before_it_restarts()
 def test_fencing_cannot_work_is_told_in_the_bmc_s_words():
     facts = whole()
     fault = {
-        "found": "BMC 10.20.0.101 of db1: the BMC knows another password",
+        "found": "BMC 10.20.0.101 of db1: the BMC has a different password",
         "remedy": "set it",
         "warning": False,
     }
     facts["db2"]["bmc"] = {"power": "unknown", "faults": [fault, {**fault, "found": "x", "warning": True}]}
     assert said("fencing", facts) == snapshot(
-        "db2, fencing: expected to be able to fence db1; found BMC 10.20.0.101 of db1: the BMC knows another password. What to do: set it"
+        "db2, fencing: expected to be able to fence db1; found BMC 10.20.0.101 of db1: the BMC has a different password. What to do: set it"
     )
 
 
@@ -296,9 +296,9 @@ def test_of_the_membership(path, value, wanted):
         "What to do: wait_for_all waits for the other node after both were down; start it"])),
     # A node that Pacemaker has never heard of is as little online as one that is down.
     ("db1:cluster:nodes", {"db1": {"online": True}}, snapshot([
-        "db1, cluster: expected db2 online; found it is not. What to do: look at `crm_mon -1` and the journal of db2"])),
+        "db1, cluster: expected db2 online; found it is not. What to do: check `crm_mon -1` and the journal of db2"])),
     ("db2:cluster:nodes:db1", {"online": False}, snapshot([
-        "db2, cluster: expected db1 online; found it is not. What to do: look at `crm_mon -1` and the journal of db1"])),
+        "db2, cluster: expected db1 online; found it is not. What to do: check `crm_mon -1` and the journal of db1"])),
 ])  # fmt: skip
 def test_of_the_cluster(path, value, wanted):
     assert told("cluster", broken(path, value)) == wanted
@@ -320,7 +320,7 @@ def test_of_fencing(path, value, wanted):
 
 
 FAILURES = "What to do: `crm_mon -1rf` shows failures; `crm resource start db` if an operator stopped it"
-DO_NOT_MOUNT = "found the opposite. What to do: do not mount by hand; look at `crm_mon -1rf`"
+DO_NOT_MOUNT = "found the opposite. What to do: do not mount by hand; check `crm_mon -1rf`"
 LOOK = "found the opposite. What to do: `ip addr` and `crm_mon -1rf`"
 
 
@@ -335,7 +335,7 @@ LOOK = "found the opposite. What to do: `ip addr` and `crm_mon -1rf`"
         "cluster, placement: expected all of the group on one node; found {'db-lvm': 'db1', 'db-fs': 'db1', "
         "'vip-nova': 'db2', 'vip-glance': 'db1', 'db-server': 'db1'}. What to do: `crm_mon -1rf` on either node"])),
     ("both:volume:mounted_at", [], [f"db1, placement: expected /dbmnt mounted; {DO_NOT_MOUNT}"]),
-    ("both:volume:mounted_at", ["/mnt", "/dbmnt"], snapshot(['db2, placement: expected /dbmnt not mounted; found the opposite. What to do: do not mount by hand; look at `crm_mon -1rf`'])),
+    ("both:volume:mounted_at", ["/mnt", "/dbmnt"], snapshot(['db2, placement: expected /dbmnt not mounted; found the opposite. What to do: do not mount by hand; check `crm_mon -1rf`'])),
     ("db1:system:interfaces", {"lo": [], "vec0": ["10.20.0.11/24", VIPS[0]]}, snapshot(['db1, placement: expected vip-glance here; found the opposite. What to do: `ip addr` and `crm_mon -1rf`'])),
     ("db2:system:interfaces", {"lo": ["10.20.0.51/32"], "vec0": []}, snapshot(['db2, placement: expected vip-glance not here; found the opposite. What to do: `ip addr` and `crm_mon -1rf`'])),
 ])  # fmt: skip
@@ -366,6 +366,6 @@ def test_of_every_topic_that_is_missing_or_cannot_be_read():
     assert told("placement", facts) == snapshot(
         [
             "db2, placement: cluster cannot be read: crm_mon failed",
-            "db2, placement: system cannot be read: the node did not tell it",
+            "db2, placement: system cannot be read: the node did not report it",
         ]
     )

@@ -71,7 +71,7 @@ def test_a_silent_minion_is_waited_for_as_long_again_as_the_other_one_took(first
         ({"ret": "OK: database on db1, db2 can take over"}, 5),
         ({"ret": {"cluster": {"running": False}}}, 16),
         ({"ret": {"cluster": {"error": "crm_mon failed"}}}, 16),
-        ({"ret": "UNKNOWN: nobody can tell where the database is"}, 16),
+        ({"ret": "UNKNOWN: cannot tell where the database is"}, 16),
         ({"ret": "'hadb.facts' is not available.", "retcode": 254}, 16),
     ],
 )

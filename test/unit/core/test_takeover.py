@@ -21,7 +21,7 @@ STANDBY = {
     "warning": False,
 }
 PATH = {"found": "LUN 3600 has 1 of 2 paths", "remedy": "`multipath -ll`", "warning": True}
-BMC = {"found": "its BMC knows another password", "remedy": "correct it", "for": "db1"}
+BMC = {"found": "its BMC has a different password", "remedy": "correct it", "for": "db1"}
 
 
 def test_nothing_is_said_of_a_healthy_pair():
@@ -32,7 +32,7 @@ def test_each_reason_is_told_once_and_a_standby_is_a_warning():
     facts = whole()
     facts["db1"]["unfit"], facts["db2"]["unfit"] = [BMC], [STANDBY, PATH, BMC, BMC]
     assert report(findings(facts)) == snapshot(
-        "db1, takeover: its BMC knows another password. What to do: correct it"
+        "db1, takeover: its BMC has a different password. What to do: correct it"
     )
     assert report(warnings(facts)) == snapshot("""\
 db2, takeover: the node is in standby. What to do: `crm node online db2`
@@ -84,23 +84,33 @@ def test_a_second_device_is_told_where_the_bmc_is_silent():
             cluster(),
             "db1",
             HELD,
-            "WARNING: database on db1, db2 cannot take over: the node is in standby; `crm node online db2`",
+            "WARNING: database on db1, db2 cannot take over: the node is in standby; `crm node online db2` (docs/runbook.md#standby)",
         ),
         (
             cluster(),
             "db1",
             None,
-            "WARNING: database on db1; nobody can tell whether the other node can take over: `salt-run hadb.verify`",
+            "WARNING: database on db1; cannot tell whether the other node can take over: `salt-run hadb.verify`",
         ),
         (
             without_fencing(),
             "db1",
             READY,
-            "WARNING: database on db1, db2 cannot fence it: fence-db1 is stopped; fix its BMC, then `salt-call --local pacemaker.cleanup fence-db1`",
+            "WARNING: database on db1, db2 cannot fence it: fence-db1 is stopped; fix its BMC, then `salt-call --local pacemaker.cleanup fence-db1` (docs/runbook.md#fence-device)",
         ),
-        (cluster(), "stopped", READY, "DOWN: the database is stopped; the first cause"),
-        (cluster(), LOST, READY, f"UNKNOWN: the database is {LOST}; the first cause"),
-        (None, "unknown", None, "UNKNOWN: nobody can tell where the database is; the first cause"),
+        (
+            cluster(),
+            "stopped",
+            READY,
+            "DOWN: the database is stopped; the first cause (docs/runbook.md#the-database-does-not-start)",
+        ),
+        (
+            cluster(),
+            LOST,
+            READY,
+            f"UNKNOWN: the database is {LOST}; the first cause (docs/runbook.md#unclean-offline)",
+        ),
+        (None, "unknown", None, "UNKNOWN: cannot tell where the database is; the first cause"),
     ],
 )
 def test_the_first_line_of_the_status(known, where, takeover, line):
@@ -119,7 +129,10 @@ def test_a_server_that_starts_or_stops_serves_nobody(role, takeover):
 
 def test_a_line_without_a_known_cause_says_where_to_look():
     assert headline(None, "unknown", None, []).endswith("; see nodes")
-    assert headline(cluster(), "stopped", READY, []) == "DOWN: the database is stopped; see nodes"
+    assert (
+        headline(cluster(), "stopped", READY, [])
+        == "DOWN: the database is stopped; see nodes (docs/runbook.md#the-database-does-not-start)"
+    )
     untold = {"ready": False, "node": "db2", "obstacles": []}
     assert headline(cluster(), "db1", untold, []).endswith("db2 cannot take over: `salt-run hadb.verify`")
 
@@ -129,7 +142,7 @@ def test_a_stopped_device_of_another_kind_is_not_called_a_bmc():
     known["resources"]["fence-db1-strip"] = {"active": False, "failed": False}
     line = headline(known, "db1", READY, [])
     assert line.endswith(
-        "by fence-db1: fence-db1-strip is stopped; fix it, then `salt-call --local pacemaker.cleanup fence-db1-strip`"
+        "by fence-db1: fence-db1-strip is stopped; fix it, then `salt-call --local pacemaker.cleanup fence-db1-strip` (docs/runbook.md#fence-device)"
     )
 
 
@@ -142,7 +155,7 @@ def test_a_pair_without_a_good_backup_is_told_in_the_first_line():
     }
     assert (
         headline(cluster(), "db1", told, [])
-        == "WARNING: database on db1, db2 can take over; no backup: make one"
+        == "WARNING: database on db1, db2 can take over; no backup: make one (docs/runbook.md#backup-missing)"
     )
 
 
@@ -157,7 +170,7 @@ def test_a_database_that_runs_and_does_not_serve_is_down_for_status_and_verify()
     told = {**READY, "ready": False, "findings": [stalled]}
     assert (
         headline(cluster(), "db1", told, [])
-        == "DOWN: database on db1, but clients are not served: commits wait; look"
+        == "DOWN: database on db1, but clients are not served: commits wait; look (docs/runbook.md#commits-stalled)"
     )
     facts = {node: {"takeover": told} for node in ("db1", "db2")}
     assert report(of_service(facts, "down")) == "db1, commits-stalled: commits wait. What to do: look"

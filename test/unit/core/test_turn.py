@@ -69,7 +69,7 @@ def test_a_lock_of_another_user_is_told_with_its_owner(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     ("told", "named"),
-    [(b"", "a process that has not said who it is yet"), (b"\xff" + b"x" * 300, "\ufffd" + "x" * 199)],
+    [(b"", "a process that has not identified itself yet"), (b"\xff" + b"x" * 300, "\ufffd" + "x" * 199)],
 )
 def test_a_holder_that_says_nothing_or_nonsense_is_told_as_far_as_it_goes(tmp_path, told, named):
     (tmp_path / "lock").write_bytes(told)

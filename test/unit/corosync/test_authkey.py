@@ -108,7 +108,7 @@ def test_without_a_key_one_is_made_on_the_bootstrap_node_and_copied() -> None:
 def test_different_keys_are_refused_with_a_remedy() -> None:
     with refused(
         Refused,
-        "the nodes have different Corosync keys (db1 sha256 aaaaaaaaaaaa, db2 sha256 bbbbbbbbbbbb). What to do: on the node that is not rightly in the cluster stop pacemaker and corosync, move /etc/corosync/authkey away, run hadb.orch again",
+        "the nodes have different Corosync keys (db1 sha256 aaaaaaaaaaaa, db2 sha256 bbbbbbbbbbbb). What to do: on the node with the wrong key, stop pacemaker and corosync, move /etc/corosync/authkey away, run hadb.orch again",
     ):
         plan_agreement({"db1": A, "db2": B}, "db1")
 
@@ -305,7 +305,7 @@ def test_a_key_that_is_there_is_copied_from_the_first_node_that_has_it() -> None
 def test_different_keys_are_told_apart_by_node() -> None:
     assert refusal(lambda: authkey.plan_agreement({"db2": ONE, "db1": OTHER, "db3": None}, "db1")) == (
         snapshot(
-            "the nodes have different Corosync keys (db1 sha256 222222222222, db2 sha256 111111111111). What to do: on the node that is not rightly in the cluster stop pacemaker and corosync, move /etc/corosync/authkey away, run hadb.orch again"
+            "the nodes have different Corosync keys (db1 sha256 222222222222, db2 sha256 111111111111). What to do: on the node with the wrong key, stop pacemaker and corosync, move /etc/corosync/authkey away, run hadb.orch again"
         )
     )
 

@@ -116,9 +116,9 @@ def test_every_fault_that_corosync_lets_through_is_told() -> None:
             "unknown setting 'totem.interface.bad': Corosync would ignore it; check the spelling",
             "unknown setting 'totm': Corosync would ignore it; check the spelling",
             "unknown setting 'quorum.device.heuristics.execping': Corosync would ignore it; check the spelling",
-            "totem.token: is given 3 times; only the last counts",
+            "totem.token: is given 3 times; only the last takes effect",
             "totem.interface[0]: there are 2 of them; give each a name or number of its own",
-            "totem.interface[0].ttl: is given 2 times; only the last counts",
+            "totem.interface[0].ttl: is given 2 times; only the last takes effect",
             "nodelist.node[a]: there are 2 of them; give each a name or number of its own",
         ]
     )

@@ -302,7 +302,7 @@ def test_a_missing_tool_is_an_error_of_its_own(module: SimpleNamespace) -> None:
     module.corosync_daemon.salt.utils.path.which = lambda name: None
     with refused(
         CommandFailed,
-        "`corosync-cmapctl -m icmap` ended with exit code 127: corosync-cmapctl is not installed",
+        "`corosync-cmapctl -m icmap` exited with code 127: corosync-cmapctl is not installed",
     ):
         module.corosync_daemon._cmap("icmap")
 

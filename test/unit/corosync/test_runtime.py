@@ -274,7 +274,8 @@ def test_the_fact_that_quorumtool_does_not_tell_is_named(old: str, new: str, nam
         status(ICMAP, STATS, QUORUM.replace(old, new))
     told = f" (line: {line!r})" if line else ""
     assert (
-        str(error.value) == f"cannot read the output of corosync-quorumtool: it does not tell {name!r}{told}"
+        str(error.value)
+        == f"cannot read the output of corosync-quorumtool: it does not report {name!r}{told}"
     )
     assert error.value.line == line
 

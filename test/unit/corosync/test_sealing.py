@@ -18,7 +18,7 @@ from hadb_core.errors import Refused
 
 SECRET = bytes(range(256))
 OAEP = padding.OAEP(mgf=padding.MGF1(hashes.SHA256()), algorithm=hashes.SHA256(), label=None)
-NOT_RSA = "salt-minion keys are RSA; look at its minion.pem"
+NOT_RSA = "salt-minion keys are RSA; check its minion.pem"
 
 
 def pem(key: Any, password: bytes | None = None) -> bytes:
@@ -106,7 +106,7 @@ def test_why_a_recipients_key_is_refused(elliptic: ec.EllipticCurvePrivateKey) -
     )
     assert refusal(lambda: sealing.seal(SECRET, public)) == (
         snapshot(
-            "the recipient's public key is not an RSA key. What to do: salt-minion keys are RSA; look at its minion.pem"
+            "the recipient's public key is not an RSA key. What to do: salt-minion keys are RSA; check its minion.pem"
         )
     )
 
@@ -119,6 +119,6 @@ def test_why_a_minions_own_key_is_refused(
     assert refusal(lambda: sealing.public_key(pem(minion, b"x"))) == unreadable
     assert refusal(lambda: sealing.unseal("{}", pem(elliptic))) == (
         snapshot(
-            "this minion's private key is not an RSA key. What to do: salt-minion keys are RSA; look at its minion.pem"
+            "this minion's private key is not an RSA key. What to do: salt-minion keys are RSA; check its minion.pem"
         )
     )

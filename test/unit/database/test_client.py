@@ -110,7 +110,7 @@ def test_a_failure_tells_the_error_line_and_nothing_of_the_statement(
     )
     with refused(
         CommandFailed,
-        "`{client} --no-defaults --protocol=socket --socket=/run/s --user=root --batch --raw --skip-column-names --binary-mode --default-character-set=utf8mb4 --skip-ssl` ended with exit code 3: ERROR 1 (x): no",
+        "`{client} --no-defaults --protocol=socket --socket=/run/s --user=root --batch --raw --skip-column-names --binary-mode --default-character-set=utf8mb4 --skip-ssl` exited with code 3: ERROR 1 (x): no",
         client=client,
     ):
         raise error.value
@@ -122,6 +122,6 @@ def test_a_root_that_needs_a_password_is_told_with_the_way_back(install: Callabl
     denied = "ERROR 1045 (28000): Access denied for user 'root'@'localhost' (using password: NO)"
     with refused(
         Refused,
-        "the database lets root in with a password only, so hadb cannot log in. What to do: log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket)",
+        "the database requires a password for root, so hadb cannot log in. What to do: log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket)",
     ):
         db_client.query(answering(code=1, err=denied)[1], "SELECT 1;", "/run/s")

@@ -266,7 +266,7 @@ def test_each_fault_of_a_setting_is_told() -> None:
     ]  # fmt: skip
     assert [fault for key, value in wrong for fault in db_config.faults({key: value})] == snapshot(
         [
-            "hadb:database:settings:a b: 'a b' cannot be the name of a setting; check the spelling",
+            "hadb:database:settings:a b: 'a b' is not a valid setting name; check the spelling",
             "hadb:database:settings:x: is a list, but the server takes only the last one of these; write one value",
             "hadb:database:settings:x: write one value on one line",
             "hadb:database:settings:x: write one value on one line",
@@ -276,9 +276,9 @@ def test_each_fault_of_a_setting_is_told() -> None:
             "hadb:database:settings:max_connections: '1K' is not a whole number; write all its digits",
             "hadb:database:settings:open-files-limit: 'many' is not a whole number; write all its digits",
             "hadb:database:settings:sync_binlog: 0 is refused, because a fenced node would lose the end of the binary log. Remove this line; hadb sets 1",
-            "hadb:database:settings:innodb_force_recovery: 1 is refused, because it is a tool for one rescue by hand. Remove this line",
+            "hadb:database:settings:innodb_force_recovery: 1 is refused, because it is meant for a manual rescue only. Remove this line",
             "hadb:database:settings:default-storage-engine: 'MyISAM' is refused, because other engines lose rows when the node is fenced. Remove this line",
-            "hadb:database:settings:debug-no-sync: 1 is refused, because nothing would be written for certain. Remove this line",
+            "hadb:database:settings:debug-no-sync: 1 is refused, because no write would be durable. Remove this line",
             "hadb:database:settings:innodb_data_file_buffering: True is refused, because buffered writes can be lost after an I/O error. Remove this line",
             "hadb:database:settings:sync_bin: the server reads this name as sync_binlog; write the whole name",
             "hadb:database:settings:innodb_force: the server reads this name as innodb_force_recovery; write the whole name",
@@ -292,7 +292,7 @@ def test_all_faults_are_told_and_a_name_that_is_no_text_too() -> None:
         {1: 2, "sync_binlog": "1", "default_storage_engine": "innodb", "user": "x"}
     ) == snapshot(
         [
-            "hadb:database:settings:1: '1' cannot be the name of a setting; check the spelling",
+            "hadb:database:settings:1: '1' is not a valid setting name; check the spelling",
             "hadb:database:settings:user: this setting has a key of its own; set hadb:database:user:name instead",
         ]
     )

@@ -180,7 +180,7 @@ def test_an_instance_of_any_owner_is_taken_while_there_is_no_account_yet() -> No
         (Place(False, None), {},
          snapshot("/dbmnt is not mounted on this node. What to do: run this on the node that has the volume; the data would land on the local disk")),
         (Place(True, list("gfedcba")), {},
-         snapshot("/dbmnt/mysql is not empty and holds no instance: a, b, c, d, e. What to do: look at what it is; hadb makes an instance only where "
+         snapshot("/dbmnt/mysql is not empty and holds no instance: a, b, c, d, e. What to do: check what it is; hadb creates an instance only where "
          "/dbmnt/mysql is empty or missing")),
         (Place(True, ["ibdata1"], ["mysql.ibd"]), {},
          snapshot("/dbmnt/mysql holds a mysql instance, the pillar wants mariadb. What to do: set hadb:database:flavour, or move the data by dump and "

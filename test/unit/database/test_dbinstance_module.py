@@ -164,7 +164,7 @@ def test_a_server_answers_or_is_not_there_or_is_ill(node, tmp_path):
     node.answers["SELECT"] = (1, "", "ERROR 1045 (28000): Access denied\n")
     with refused(
         Refused,
-        "the database lets root in with a password only, so hadb cannot log in. What to do: log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket)",
+        "the database requires a password for root, so hadb cannot log in. What to do: log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket)",
     ):
         node.module.ping(str(socket))
     assert node.module.health(str(socket))["ok"] is False
@@ -181,7 +181,7 @@ def test_no_second_server_beside_one_that_does_not_answer(node, tmp_path, monkey
     monkeypatch.setattr(db_server, "NAMES", (node.module._name(os.getpid()),))
     with refused(
         Refused,
-        "process {pid} of {tmp}/pid does not answer on /no.sock. What to do: it starts, recovers or hangs: wait, or see the error log",
+        "process {pid} of {tmp}/pid does not answer on /no.sock. What to do: it is starting, recovering or hung: wait, or see the error log",
         tmp=tmp_path,
         pid=os.getpid(),
     ):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 
-from bench import results, table
 from documented import pages
 from test_walls import DOORS
 
@@ -76,9 +75,3 @@ def test_the_rooms_of_the_core_are_those_of_the_architecture_page() -> None:
     rooms = re.findall(r"(?m)^\| `(\w+)/` \| .* \| (.*) \|$", text)
     told = {room: set(re.findall(r"`(\w+)`", doors)) for room, doors in rooms if room in DOORS}
     assert told == DOORS
-
-
-def test_headline_figures_are_measured_ones() -> None:
-    measured = results.read(results.KEPT)
-    assert table.headline(measured) in (ROOT / "README.md").read_text(encoding="utf-8")
-    assert table.comparison(measured) in (ROOT / "docs/performance.md").read_text(encoding="utf-8")

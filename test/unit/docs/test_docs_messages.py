@@ -8,7 +8,7 @@ from documented import Code, code, exists
 PROGRAMS = {
     "apt", "apt-get", "blkdiscard", "e2fsck", "blockdev", "corosync-cfgtool", "corosync-cmapctl", "corosync-quorumtool", "crm", "crm_mon", "crm_resource",
     "crm_simulate", "df", "echo", "for", "git", "grep", "ipmitool", "journalctl", "kill", "kpartx", "lab", "make", "mariadb",
-    "mariadb-dump", "mariadb-upgrade", "mariadb-tzinfo-to-sql", "nova-manage", "openstack", "restic", "multipath", "multipathd", "mysqld", "parted", "pvs", "salt", "salt-call", "salt-key", "salt-run",
+    "mariadb-dump", "mariadb-upgrade", "mariadb-tzinfo-to-sql", "nova-manage", "openstack", "python3", "restic", "multipath", "multipathd", "mysqld", "parted", "pvs", "salt", "salt-call", "salt-key", "salt-run",
     "sg_persist", "spm", "stonith_admin", "systemctl", "tune2fs", "vgchange", "vgs", "lvs", "zcat", "reboot", "sha256sum", "touch",
     "/usr/libexec/heartbeat/send_arp", "CIB_file=/var/lib/pacemaker/cib/cib.xml", "ALTER", "CREATE", "DROP", "GRANT", "KILL", "SHOW",
 }  # fmt: skip

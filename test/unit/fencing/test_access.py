@@ -154,7 +154,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
                     {
                         "code": "bmc-login",
                         "warning": False,
-                        "found": "BMC 10.20.0.102 of db2: the BMC knows another password: the pillar's new_password",
+                        "found": "BMC 10.20.0.102 of db2: the BMC has a different password: the pillar's new_password",
                         "remedy": "make `hadb:nodes:db2:bmc:new_password` the `hadb:nodes:db2:bmc:password`, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
                     }
                 ]
@@ -168,7 +168,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
                     {
                         "code": "bmc-login",
                         "warning": False,
-                        "found": "BMC 10.20.0.102 of db2: the BMC knows another password than /etc/hadb/bmc/10.20.0.102 on db1; the pillar's is right",
+                        "found": "BMC 10.20.0.102 of db2: the BMC has a different password than /etc/hadb/bmc/10.20.0.102 on db1; the pillar's is right",
                         "remedy": "`salt db1 state.apply hadb.fencing`",
                     }
                 ]
@@ -182,7 +182,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
                     {
                         "code": "bmc-login",
                         "warning": False,
-                        "found": "BMC 10.20.0.102 of db2: the BMC knows another password",
+                        "found": "BMC 10.20.0.102 of db2: the BMC has a different password",
                         "remedy": "set `hadb:nodes:db2:bmc:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
                     }
                 ]
@@ -196,7 +196,7 @@ def test_another_address_inside_the_machine_is_worth_a_look(
                     {
                         "code": "bmc-login",
                         "warning": False,
-                        "found": "BMC 10.20.0.102 of db2: the BMC knows another password",
+                        "found": "BMC 10.20.0.102 of db2: the BMC has a different password",
                         "remedy": "set `hadb:nodes:db2:bmc:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
                     }
                 ]

@@ -151,7 +151,7 @@ def test_why_an_account_is_not_taken(known: list[dict[str, Any]], count: str) ->
     with pytest.raises(Refused) as error:
         user_id(known, "x")
     assert str(error.value) == (
-        f"the BMC has {count} accounts called x. What to do: look at `ipmitool.users` and give exactly one account that name"
+        f"the BMC has {count} accounts called x. What to do: check `ipmitool.users` and give exactly one account that name"
     )
 
 

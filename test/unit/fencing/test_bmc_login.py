@@ -141,7 +141,7 @@ def test_a_new_password_counts_when_a_login_proves_it_whatever_the_bmc_said(
 @pytest.mark.parametrize("keeps", [0, 16])
 def test_a_password_that_nobody_could_log_in_with_is_taken_back(monkeypatch, tmp_path, keeps):
     bmc = Bmc(keeps=keeps)
-    with pytest.raises(NotProven, match="the old one counts as before.*at most 16 characters") as failure:
+    with pytest.raises(NotProven, match="the old one still works.*at most 16 characters") as failure:
         bmc.module(monkeypatch, tmp_path).change_password(ADDRESS)
     assert (bmc.password, bmc.written) == (OLD, [])
     assert NEW not in str(failure.value) and OLD not in str(failure.value)
@@ -150,7 +150,7 @@ def test_a_password_that_nobody_could_log_in_with_is_taken_back(monkeypatch, tmp
 def test_a_short_password_that_did_not_come_through_is_not_blamed_on_its_length(monkeypatch, tmp_path):
     with refused(
         NotProven,
-        "the password of hadb in the BMC 10.20.0.101 was set, but it does not hold: it does not let the new password in; the old one counts as before. What to do: look at the BMC's rules for passwords in its web page",
+        "the password of hadb in the BMC 10.20.0.101 was set, but the check failed: it rejects the new password; the old one still works. What to do: check the password rules in the BMC's web interface",
     ):
         Bmc(keeps=0).module(monkeypatch, tmp_path, "short-12").change_password(ADDRESS)
 

@@ -90,7 +90,7 @@ def test_a_missing_program_is_an_error_and_no_answer(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(ipmitool.salt.utils.path, "which", lambda name: None)
     with refused(
         CommandFailed,
-        "`ipmitool -v chassis power status` ended with exit code 127: ipmitool is not installed",
+        "`ipmitool -v chassis power status` exited with code 127: ipmitool is not installed",
     ):
         ipmitool.power_status("10.20.0.101")
 
@@ -185,7 +185,7 @@ def test_a_login_tells_why_it_was_refused_and_raises_nothing(
     assert (found["power"], found["cause"], found["reason"]) == (
         None,
         "password",
-        "the BMC knows another password",
+        "the BMC has a different password",
     )
     with pytest.raises(Refused, match="unknown password 'pasword'"):
         ipmitool.login("10.20.0.101", "pasword")

@@ -45,7 +45,7 @@ def test_each_cause_names_the_value_and_the_pillar_line() -> None:
     } == snapshot(
         {
             "password": (
-                "the BMC knows another password",
+                "the BMC has a different password",
                 "set `hadb:nodes:db2:bmc:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and `salt '*' state.apply hadb`",
             ),
             "account": (
@@ -58,7 +58,7 @@ def test_each_cause_names_the_value_and_the_pillar_line() -> None:
             ),
             "busy": (
                 "the BMC has no free session",
-                "wait a minute; if it stays so, restart the BMC (`ipmitool mc reset cold`)",
+                "wait a minute; if it persists, restart the BMC (`ipmitool mc reset cold`)",
             ),
             "cipher": (
                 "the BMC does not support cipher suite 17",

@@ -114,7 +114,7 @@ def test_the_effects_run_what_they_say(node):
 
 def test_a_missing_program_is_an_error(node, monkeypatch):
     monkeypatch.setattr(node.module.salt.utils.path, "which", lambda name: None)
-    with refused(CommandFailed, "`ip link set dev eth1 up` ended with exit code 127: ip is not installed"):
+    with refused(CommandFailed, "`ip link set dev eth1 up` exited with code 127: ip is not installed"):
         node.module.link_up("eth1")
 
 

@@ -87,7 +87,7 @@ HARMS = {
     ),
     "another program listens on port 3306": lambda node: node.write("proc/net/tcp6", LISTENS),
     "there is no interface eth0 for the VIPs": lambda node: (node.home / "sys/class/net/eth0").rmdir(),
-    "the root filesystem takes no writes": lambda node: node.write(
+    "the root filesystem is read-only": lambda node: node.write(
         "proc/mounts", "/dev/sda1 / ext4 ro,relatime 0 0\n"
     ),
 }
@@ -99,7 +99,7 @@ def test_what_would_keep_the_server_from_starting_is_named_with_its_remedy(node,
     (one,) = node.readiness.findings()
     assert one.severity != "warning"
     assert one.found == expected.format(home=node.home)
-    assert f"`{one.code}`" in (ROOT / "docs/runbook.md").read_text()
+    assert f"### {one.code}\n" in (ROOT / "docs/runbook.md").read_text()
     assert "`" in one.remedy
 
 

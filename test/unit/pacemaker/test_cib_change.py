@@ -314,7 +314,7 @@ def test_why_a_disruption_is_refused_is_told() -> None:
         (78, "a\nb", ["a", "b"]),
         (78, "WARNING: a", []),
         (0, "a", []),
-        (1, "", snapshot(["crm_verify ended with exit code 1 without a word"])),
+        (1, "", snapshot(["crm_verify exited with code 1 and no message"])),
     ],
 )
 def test_what_crm_verify_said_counts_when_there_is_an_error_in_it(

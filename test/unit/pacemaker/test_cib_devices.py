@@ -126,12 +126,12 @@ def test_parameters_are_held_against_the_agents_own(device: dict[str, Any], said
         (
             2,
             "Status: OFF",
-            snapshot(["hadb:nodes:db2:fencing:strip says that its machine is off, but db2 is running: it would switch another one"]),
+            snapshot(["hadb:nodes:db2:fencing:strip says that its machine is off, but db2 is running: it would fence a different machine"]),
         ),
         (
             1,
             "Unable to connect with tops-3cret",
-            snapshot(["hadb:nodes:db2:fencing:strip does not tell the power of db2: Unable to connect with (hidden)"]),
+            snapshot(["hadb:nodes:db2:fencing:strip does not report the power state of db2: Unable to connect with (hidden)"]),
         ),
     ],
 )  # fmt: skip

@@ -135,7 +135,7 @@ def test_a_warning_of_crm_verify_is_no_error_whatever_its_exit_code():
 
 
 def test_a_silent_failure_of_crm_verify_is_an_error():
-    assert verify_errors(78, "") == snapshot(["crm_verify ended with exit code 78 without a word"])
+    assert verify_errors(78, "") == snapshot(["crm_verify exited with code 78 and no message"])
 
 
 def test_a_move_tells_where_from_and_where_to():

@@ -216,7 +216,7 @@ def test_a_property_that_says_what_hadb_needs_anyway_is_taken():
         (
             {"properties": {"stonith-enable": True}},
             snapshot(
-                "hadb:pacemaker:properties:stonith-enable: unknown cluster property 'stonith-enable': Pacemaker ignores it without a word. Check the spelling"
+                "hadb:pacemaker:properties:stonith-enable: unknown cluster property 'stonith-enable': Pacemaker silently ignores it. Check the spelling"
             ),
         ),
         (
@@ -370,7 +370,7 @@ def test_every_fault_of_properties_and_operations_is_told() -> None:
     assert error.value.faults == snapshot(
         (
             "hadb:pacemaker:properties:stonith-enabled: hadb sets this property itself, from other keys. Remove the line",
-            "hadb:pacemaker:properties:my-password: unknown cluster property 'my-password': Pacemaker ignores it without a word. Check the spelling",
+            "hadb:pacemaker:properties:my-password: unknown cluster property 'my-password': Pacemaker silently ignores it. Check the spelling",
             "hadb:pacemaker:operations:vip:monitor-x: unknown setting 'a'; there are depth, interval, on_fail, query_timeout, timeout",
             "hadb:pacemaker:operations:vip:monitor-x: unknown setting 'b'; there are depth, interval, on_fail, query_timeout, timeout",
             "hadb:pacemaker:operations:vip:monitor-x: has the same interval as monitor. Pacemaker runs only one monitor for each interval: choose another",

@@ -39,7 +39,7 @@ def test_a_stopped_daemon_is_not_running(module, commands):
 
 def test_a_failing_program_is_not_a_stopped_daemon(module, commands):
     commands.expect(QUERY, code=70, err="out of memory")
-    with refused(CommandFailed, "`cibadmin --query` ended with exit code 70: out of memory"):
+    with refused(CommandFailed, "`cibadmin --query` exited with code 70: out of memory"):
         module.status()
 
 

@@ -122,7 +122,7 @@ def test_nothing_is_forgotten_while_pacemaker_is_at_work(module, commands, real)
     commands.expect_status(real).expect([*WAIT, "--timeout=30"], code=124)
     with refused(
         Refused,
-        "Pacemaker is still at work after 30 s, and a cleanup now could meet an action that is just being started. What to do: `crm_mon -1rf` and `salt-run hadb.status` say what it is at; if it waits for this cleanup, call it with timeout=0",
+        "Pacemaker is still busy after 30 s, and a cleanup now could collide with an action that is starting. What to do: `crm_mon -1rf` and `salt-run hadb.status` show what it is doing; if it waits for this cleanup, call it with timeout=0",
     ):
         module.cleanup(timeout=30)
 
@@ -262,7 +262,7 @@ def test_a_move_leaves_no_constraint_even_when_it_fails(module, commands, real):
     expect_takeover(commands, real)
     commands.expect(["crm_resource", "--move", "--resource", "db", "--node", "db2"])
     commands.expect(WAIT, code=70, err="it broke").expect(CLEAR)
-    with refused(CommandFailed, "`crm_resource --wait --timeout=5` ended with exit code 70: it broke"):
+    with refused(CommandFailed, "`crm_resource --wait --timeout=5` exited with code 70: it broke"):
         module.move("db2")
 
 

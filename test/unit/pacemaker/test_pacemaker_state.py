@@ -77,7 +77,7 @@ def test_leave_to_restart_comes_from_the_document():
 
 def test_what_is_still_different_afterwards_fails():
     ret = state(Cluster(answer(CHANGE), answer(CHANGE))).configured("x", document())
-    assert ret["result"] is False and "still not as wanted" in ret["comment"]
+    assert ret["result"] is False and "still finds differences" in ret["comment"]
 
 
 def test_an_unknown_argument_fails():

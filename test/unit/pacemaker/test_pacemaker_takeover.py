@@ -97,7 +97,7 @@ def test_a_node_says_in_one_line_how_things_are(
     assert module.headline() == "OK: database on db1, db2 can take over"
     commands.expect(QUERY, code=102)
     assert module.headline().startswith(
-        "UNKNOWN: nobody can tell where the database is; Pacemaker does not run on "
+        "UNKNOWN: cannot tell where the database is; Pacemaker does not run on "
     )
 
 

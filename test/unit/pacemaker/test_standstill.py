@@ -54,7 +54,7 @@ def test_a_start_that_holds_up_the_fencing_of_its_node_is_told_as_that(real: Rea
     assert told(real("crm_mon-held_up")) == snapshot(
         [
             "db1 has to be fenced",
-            "The start of db-server is under way on db1; it is fenced once that has ended",
+            "The start of db-server is under way on db1; it is fenced once that has finished",
         ]
     )
 
@@ -64,7 +64,7 @@ def test_fencing_that_fails_is_told_with_what_a_human_can_do(real: Real) -> None
     assert first == snapshot("db1 has to be fenced: until then nothing is started that may still run there")
     assert second.startswith("Fencing db1 failed at 20") and "does its BMC answer?" in second
     assert "`salt-call --local pacemaker.cleanup fence-db1` lets Pacemaker try again at once" in second
-    assert third == "Only if you have looked and db1 is off: `stonith_admin --confirm=db1`"
+    assert third == "Only if you have verified that db1 is off: `stonith_admin --confirm=db1`"
 
 
 def test_what_ran_on_a_lost_node_is_not_known_to_run(real: Real) -> None:

@@ -41,7 +41,7 @@ def test_one_incident_is_made_of_what_both_nodes_say() -> None:
     ping = Said(fenced.at, "db2", "fence_hadb", "db1 was on and did not answer a ping")
     (one,) = incidents([*said, ping])
     assert told(one) == snapshot(
-        "db1 -> db2, 8.2 s, db1 fenced: db1 stood still: frozen, panicked, or starting again by itself"
+        "db1 -> db2, 8.2 s, db1 fenced: db1 stopped responding: frozen, panicked, or rebooting"
     )
     assert len(journal(one)) == len(one.said) <= 61
 
@@ -89,14 +89,14 @@ def test_a_long_recovery_is_no_calm() -> None:
         ("pacemaker-attrd", " notice: Setting hadb-fitness[db2] in instance_attributes: (unset) -> fit", None),
         ("kernel", "Aborting journal on device dm-2-8.", "db1 could not write to its disk (dm-2)"),
         ("filesystem(db-fs)", "writing to /srv/db failed", "db1 could not write to its disk (/srv/db)"),
-        ("filesystem(db-fs)", "/srv/db is read-only", "/srv/db on db1 took no more writes"),
-        ("filesystem(db-fs)", "the kernel shut down /srv/db after an error", "/srv/db on db1 took no more writes"),
+        ("filesystem(db-fs)", "/srv/db is read-only", "/srv/db on db1 became read-only"),
+        ("filesystem(db-fs)", "the kernel shut down /srv/db after an error", "/srv/db on db1 became read-only"),
         ("server(db-server)", "the server (process 2264) hangs: killing it", "the server on db1 hung: it did not stop"),
         ("server(db-server)", "the server answers its monitor with an error: ERROR 1040 (HY000): Too many connections",
          "the server on db1 answered its monitor with an error: ERROR 1040 (HY000): Too many connections"),
-        ("pacemaker-fenced", " warning: fence_hadb[1577] stderr: [ fence_hadb: BMC 10.20.0.102 does not tell the power of the node: the BMC knows another "
+        ("pacemaker-fenced", " warning: fence_hadb[1577] stderr: [ fence_hadb: BMC 10.20.0.102 does not report the power state of the node: the BMC has a different "
          "password (RAKP 2 HMAC is invalid) ]",
-         "fencing had failed: BMC 10.20.0.102 does not tell the power of the node: the BMC knows another password (RAKP 2 HMAC is invalid)"),
+         "fencing had failed: BMC 10.20.0.102 does not report the power state of the node: the BMC has a different password (RAKP 2 HMAC is invalid)"),
         ("multipathd", "360014051000000000000000000000000: remaining active paths: 0", "db1 had lost every path to a LUN"),
         ("multipathd", "sda: mark as failed", "db1 had lost a path to a LUN (sda)"),
         ("kernel", "Out of memory: Killed process 2141 (mysqld) total-vm:8590931664kB, anon-rss:126628kB",
@@ -107,7 +107,7 @@ def test_a_long_recovery_is_no_calm() -> None:
         ("server(db-server)", "the server (process 3299) ended with status 137; telling Pacemaker returned 0",
          "the server on db1 was killed (signal 9)"),
         ("server(db-server)", "the server (process 1540) lives, but does not answer within 6 s: nothing",
-         "the server on db1 hung: it lived, but did not answer"),
+         "the server on db1 hung: it was running, but did not answer"),
         ("pacemaker-controld", " notice: Result of monitor operation for db-fs on db2: Error occurred (/srv is read-only)",
          "db-fs failed on db2: /srv is read-only"),
         ("pacemaker-controld", " notice: Result of asyncmon operation for db-server on db1: Error occurred (Simulated failure)", None),

@@ -241,7 +241,7 @@ def outage(at, node, code, before="over"):
 def test_a_link_that_flaps_has_each_outage_once():
     first = (outage(1007, "db1", "network-lost"), outage(1020, "db1", "over", "network-lost"))
     second = (outage(1025, "db1", "network-lost"), stopping(1033, "db1"), started(1041, "db2"))
-    assert history(*first, *second) == ["stood still on db1, 20 s", "db1 -> db2, 23 s"]
+    assert history(*first, *second) == ["stalled on db1, 20 s", "db1 -> db2, 23 s"]
 
 
 def test_each_outage_has_its_own_row_and_cause_also_where_the_journals_never_fall_silent():
@@ -260,5 +260,5 @@ def test_each_outage_has_its_own_row_and_cause_also_where_the_journals_never_fal
     ]
     assert rows == [
         "db1 -> db2, 30 s: db1 had lost the client network",
-        "db2 -> db1, 32 s, db2 fenced: db2 had lost every path to a LUN, or its storage stood still",
+        "db2 -> db1, 32 s, db2 fenced: db2 had lost every path to a LUN, or its storage stalled",
     ]

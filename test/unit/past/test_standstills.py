@@ -31,7 +31,7 @@ def test_a_pause_of_the_array_is_one_outage_of_the_active_node():
         paths,
         outage(1010, "db1", "over -> storage-stalled"),
         outage(1123, "db1", "storage-stalled -> over"),
-    ) == ["stood still on db1, 120 s: db1 had lost every path to a LUN, or its storage stood still"]
+    ) == ["stalled on db1, 120 s: db1 had lost every path to a LUN, or its storage stalled"]
 
 
 def test_a_move_for_a_lost_network_counts_from_its_loss_and_once():

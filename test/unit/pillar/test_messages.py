@@ -17,19 +17,19 @@ REFUSED = [
     (
         "",
         "",
-        snapshot(["hadb: is empty; write the keys below it with two blanks in front, as in pillar.example"]),
+        snapshot(["hadb: is empty; write the keys below it indented by two spaces, as in pillar.example"]),
     ),
     (
         "",
         "[cluster_name]",
-        snapshot(["hadb: is a list; write the keys below it with two blanks in front, as in pillar.example"]),
+        snapshot(["hadb: is a list; write the keys below it indented by two spaces, as in pillar.example"]),
     ),
     (
         "",
         "just a text",
         snapshot(
             [
-                "hadb: is one value (not shown); write the keys below it with two blanks in front, as in pillar.example"
+                "hadb: is one value (not shown); write the keys below it indented by two spaces, as in pillar.example"
             ]
         ),
     ),
@@ -96,7 +96,7 @@ REFUSED = [
         "010.020.000.011",
         snapshot(
             [
-                "hadb:nodes:db1:address: is '010.020.000.011', which has zeros in front, which some programs read as octal; write `address: 10.20.0.11`"
+                "hadb:nodes:db1:address: is '010.020.000.011', which has leading zeros, which some programs read as octal; write `address: 10.20.0.11`"
             ]
         ),
     ),
@@ -137,7 +137,7 @@ REFUSED = [
         "'# starts a comment'",
         snapshot(
             [
-                "hadb:nodes:db1:bmc:password: has a blank in it; it must be 8 to 20 printable ASCII characters without spaces; write `password: '...'`"
+                "hadb:nodes:db1:bmc:password: contains a space; it must be 8 to 20 printable ASCII characters without spaces; write `password: '...'`"
             ]
         ),
     ),
@@ -146,7 +146,7 @@ REFUSED = [
         "",
         snapshot(
             [
-                "hadb:nodes:db1:bmc:password: is empty; one that begins with # has to stand in quotes; write `password: '...'`"
+                "hadb:nodes:db1:bmc:password: is empty; one that begins with # must be quoted; write `password: '...'`"
             ]
         ),
     ),
@@ -164,7 +164,7 @@ REFUSED = [
         "“typographic”",
         snapshot(
             [
-                "hadb:nodes:db1:bmc:password: stands in typographic quotes; it must be 8 to 20 printable ASCII characters without spaces; write `password: '...'`"
+                "hadb:nodes:db1:bmc:password: is in typographic quotes; it must be 8 to 20 printable ASCII characters without spaces; write `password: '...'`"
             ]
         ),
     ),
@@ -373,7 +373,7 @@ REFUSED = [
     (
         "database:vips",
         "{nova: {address: 10.20.0.51}}",
-        snapshot(["hadb:database:vips: stands in the wrong place; move it to `hadb:vips`"]),
+        snapshot(["hadb:database:vips: is in the wrong place; move it to `hadb:vips`"]),
     ),
     (
         "database:accounts",
@@ -407,7 +407,7 @@ REFUSED = [
         "{nova: SELCT}",
         snapshot(
             [
-                "hadb:database:accounts:nova:grants:nova: 'SELCT' is no privilege on a database; write `nova: SELECT`"
+                "hadb:database:accounts:nova:grants:nova: 'SELCT' is not a database privilege; write `nova: SELECT`"
             ]
         ),
     ),
@@ -425,7 +425,7 @@ REFUSED = [
         "{glance: {charset: utf8mb4, collation: utf8mb3_general_ci}}",
         snapshot(
             [
-                "hadb:database:databases:glance:collation: utf8mb3_general_ci is no collation of the character set utf8mb4; write `collation: utf8mb4_general_ci`"
+                "hadb:database:databases:glance:collation: utf8mb3_general_ci is not a collation of the character set utf8mb4; write `collation: utf8mb4_general_ci`"
             ]
         ),
     ),
@@ -443,7 +443,7 @@ REFUSED = [
         "{innodb_buffer_pool_size: 70%}",
         snapshot(
             [
-                "hadb:database:settings:innodb_buffer_pool_size: is '70%', but the server knows no share of the memory; write `innodb_buffer_pool_size: 8G`"
+                "hadb:database:settings:innodb_buffer_pool_size: is '70%', but the server does not accept a percentage of the memory; write `innodb_buffer_pool_size: 8G`"
             ]
         ),
     ),
@@ -457,7 +457,7 @@ REFUSED = [
         "{collation-server: latin1_swedish_ci, character-set-server: utf8mb4}",
         snapshot(
             [
-                "hadb:database:settings:collation-server: latin1_swedish_ci is no collation of the character set utf8mb4; write `collation-server: utf8mb4_general_ci`"
+                "hadb:database:settings:collation-server: latin1_swedish_ci is not a collation of the character set utf8mb4; write `collation-server: utf8mb4_general_ci`"
             ]
         ),
     ),
@@ -469,7 +469,9 @@ REFUSED = [
     (
         "database:bind_address",
         "10.20.0.11",
-        snapshot(["hadb:database:bind_address: is '10.20.0.11', which is no VIP; write `bind_address: '*'`"]),
+        snapshot(
+            ["hadb:database:bind_address: is '10.20.0.11', which is not a VIP; write `bind_address: '*'`"]
+        ),
     ),
     (
         "storage:filesystem:mount_point",
@@ -485,7 +487,7 @@ REFUSED = [
         "{'*': PROCES}",
         snapshot(
             [
-                "hadb:database:accounts:nova:grants:*: 'PROCES' is no privilege on a database; write `'*': PROCESS`"
+                "hadb:database:accounts:nova:grants:*: 'PROCES' is not a database privilege; write `'*': PROCESS`"
             ]
         ),
     ),
@@ -513,7 +515,7 @@ REFUSED = [
         "{address: 10.20.0.50}",
         snapshot(
             [
-                "hadb:corosync:quorum_device:address: is 10.20.0.50, a VIP of this pair; write the address of a third machine"
+                "hadb:corosync:quorum_device:address: is 10.20.0.50, a VIP of this cluster; write the address of a third machine"
             ]
         ),
     ),
@@ -529,7 +531,7 @@ REFUSED = [
     (
         "quorum_device",
         "{address: 10.20.0.30}",
-        snapshot(["hadb:quorum_device: stands in the wrong place; move it to `hadb:corosync:quorum_device`"]),
+        snapshot(["hadb:quorum_device: is in the wrong place; move it to `hadb:corosync:quorum_device`"]),
     ),
     (
         "corosync:settings",
@@ -625,7 +627,7 @@ REMARKED = [
         "[controller1]",
         snapshot(
             [
-                "hadb:database:accounts:nova:hosts:0: is 'controller1', but the server looks up no names, so nobody could log in; write `'10.20.0.%'`, or `skip-name-resolve: false` under hadb:database:settings"
+                "hadb:database:accounts:nova:hosts:0: is 'controller1', but the server does not resolve names, so nobody could log in; write `'10.20.0.%'`, or `skip-name-resolve: false` under hadb:database:settings"
             ]
         ),
     ),
@@ -634,7 +636,7 @@ REMARKED = [
         "['2001:db8::/64']",
         snapshot(
             [
-                "hadb:database:accounts:nova:hosts:0: is '2001:db8::/64', but the server knows networks of IPv4 only; write `'2001:db8:20::%'`"
+                "hadb:database:accounts:nova:hosts:0: is '2001:db8::/64', but the server supports only IPv4 networks; write `'2001:db8:20::%'`"
             ]
         ),
     ),
@@ -708,4 +710,4 @@ def test_an_anchor_that_contains_itself_is_refused():
 
 def test_more_faults_than_a_human_reads_are_cut():
     found = faults(with_("database:databases", {f"a {number}": {} for number in range(5000)}))
-    assert (len(found), found[-1]) == (101, snapshot("hadb: has more faults than these; correct them first"))
+    assert (len(found), found[-1]) == (101, snapshot("hadb: has more errors; correct these first"))

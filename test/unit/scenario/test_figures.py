@@ -1,4 +1,4 @@
-"""What docs/reliability.md is filled with."""
+"""What test/results/reliability.md is filled with."""
 
 from __future__ import annotations
 

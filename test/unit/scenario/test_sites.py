@@ -34,7 +34,7 @@ def test_the_table_has_the_last_result_of_each_site_that_was_played(tmp_path: Pa
     took = {"hadb.deploy": 20.4, "hadb.status": 3.0, "hadb.verify": 7.6}
     sites.write(Played("bond", {"power cut": 7.0, "frozen node": 9.0}, [], True, "abd", took), tmp_path)
     sites.main(tmp_path / "results.json", page, kept)
-    assert page.read_text().splitlines()[2:6] == [
+    assert page.read_text().splitlines()[3:7] == [
         "| site | power cut | frozen node | second run | `hadb.deploy` | `hadb.status` | `hadb.verify` |",
         "| --- | --- | --- | --- | --- | --- | --- |",
         "| one heartbeat cable, and the servers' network as second link | 6.5 s | - | changes nothing | - | - | - |",

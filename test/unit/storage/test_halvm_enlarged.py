@@ -94,5 +94,5 @@ def test_only_a_single_partition_of_the_group_is_enlarged(tmp_path):
     node.lun["partitions"] *= 2
     for other in (node.lun, lun()):
         node.lun = other
-        with pytest.raises(Refused, match="has not one partition"):
+        with pytest.raises(Refused, match="has no partition"):
             node.module().enlarge_partition(ONE, "db-vg")

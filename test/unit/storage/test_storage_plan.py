@@ -327,7 +327,7 @@ def test_without_lvm2_the_remark_names_the_luns_and_why_nothing_is_done():
     assert storage_plan.plan_vg(luns, {**report(), "installed": False}, WANTED, "db-vg") == snapshot(
         Plan(
             remarks=(
-                "LUN 360014051000000000000000000000000, 360014052000000000000000000000000 is taken for db-vg by its partition's name; lvm2 is not installed here to tell",
+                "LUN 360014051000000000000000000000000, 360014052000000000000000000000000 is recognised as db-vg by its partition's name; lvm2 is not installed here to tell",
             )
         )
     )

@@ -123,7 +123,7 @@ def test_a_volume_group_that_cannot_be_taken_over_is_told() -> None:
     assert told(volume={**group, "system_id": "rescue"}) == snapshot(
         [
             (
-                "volume group db-vg belongs to rescue, which is no node of this cluster",
+                "volume group db-vg belongs to rescue, which is not a node of this cluster",
                 "`salt-run hadb.verify` says how to take it back",
                 False,
             )
@@ -142,7 +142,7 @@ def test_a_mount_point_and_a_filesystem_in_trouble_are_told() -> None:
     assert told(mount_point={**point, "entries": ["ibdata1"]}) == snapshot(
         [
             (
-                "files lie in /dbmnt on the local disk: ibdata1",
+                "there are files in /dbmnt on the local disk: ibdata1",
                 "move them away: the volume hides them once it is mounted",
                 True,
             )
@@ -152,7 +152,7 @@ def test_a_mount_point_and_a_filesystem_in_trouble_are_told() -> None:
         [
             (
                 "the filesystem at /dbmnt has recorded 3 errors",
-                "look into `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
+                "check `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
                 True,
             )
         ]
@@ -164,12 +164,12 @@ def test_room_is_told_before_it_ends_and_where_it_has_ended() -> None:
         [
             (
                 "/ is filling up: 85 % of its space is in use",
-                "`du -xh / | sort -h | tail` shows what takes it",
+                "`du -xh / | sort -h | tail` shows what uses the space",
                 True,
             ),
             (
                 "/ is full: 97 % of its inodes is in use",
-                "`du -xh / | sort -h | tail` shows what takes it",
+                "`du -xh / | sort -h | tail` shows what uses the space",
                 False,
             ),
         ]

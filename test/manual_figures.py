@@ -1,0 +1,117 @@
+"""Writes the manual's figures from the results in test/results: the table of downtimes, its excerpt, and the counts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from bench import results
+from bench.cases import OURS
+from bench.peer import verdict
+from bench.peer.cases import FROZEN, KILLED, OF_ALL, POWER, SIDES, SWITCHOVER, TENFOLD, Fault
+from pages import filled
+from scenario.chaos import chaos_record
+
+ROOT = Path(__file__).resolve().parent.parent
+KEPT = ROOT / "test/results"
+
+# The event, and what clients see.
+UNDER_LOAD = {
+    SWITCHOVER: ("planned switchover", "Requests wait."),
+    KILLED: ("server crash", "Open transactions fail. New requests wait."),
+    POWER: ("power cut on the active node", "Open connections are reset. New ones wait."),
+    FROZEN: ("frozen active node", "The same."),
+    TENFOLD: ("power cut, with ten times the data and clients", "The same."),
+}
+# The same for scenarios of `make faults`, by their names.
+ONE_WRITER = {
+    "server hung": ("hung server", "Open transactions fail."),
+    "sbd, plug pulled": ("node and BMC lose power, with SBD", "As in a power cut."),
+    "bmc and power of the active lost together": ("the same, with reservations", "As in a power cut."),
+    "all storage paths of the active lost": ("the active node loses its LUNs", "Commits stall, then a failover."),
+    "clients of the active lost": ("the active node loses the client network", "No answer, then a switchover."),
+    "one storage path of the active lost": ("one storage path fails", "Commits stall."),
+    "array pauses for two minutes": ("the array pauses for two minutes", "Commits stall."),
+    "both heartbeat cables cut": ("split brain", "Nothing. The passive node is fenced."),
+}  # fmt: skip
+_PEERS = [title for side, title in SIDES.items() if side != OURS]
+
+
+def blocks() -> dict[tuple[str, str], str]:
+    """Return the text of each generated block, by page and mark."""
+    cells = {row.title: row.sides for row in verdict.rows(results.read(results.KEPT).peer)}
+    head = ("event", "what clients see", "expected downtime", "Nova API requests", *_PEERS)
+    excerpt = [(UNDER_LOAD[fault][0], *_medians(cells, fault)) for fault in OF_ALL]
+    return {
+        ("docs/performance.md", "downtime"): _table(head, [*_under_load(cells), *_one_writer()]),
+        ("README.md", "peer"): _table(("event", *SIDES.values()), excerpt),
+        ("docs/reliability.md", "counts"): _table(("suite", "result"), _counts()),
+    }
+
+
+def _under_load(cells: dict[str, Sequence[str]]) -> Iterator[Sequence[str]]:
+    for fault in OF_ALL:
+        ours, *peers = _medians(cells, fault)
+        yield (*UNDER_LOAD[fault], cells[f"outage: {fault.title}"][0], ours.partition(", ")[2], *peers)
+    yield (*UNDER_LOAD[TENFOLD], f"{_median(cells[f'outage: {TENFOLD.title}'][0])} ¹")
+
+
+def _one_writer() -> Iterator[Sequence[str]]:
+    outages = {one["name"]: one["outage"] for one in _kept("faults") if not one["findings"]}
+    return ((*words, f"{outages[name]:.1f} s ²") for name, words in ONE_WRITER.items() if name in outages)
+
+
+def _medians(cells: dict[str, Sequence[str]], fault: Fault) -> list[str]:
+    """Return the downtime and the failed requests of each side."""
+    both = zip(
+        cells[f"outage: {fault.title}"], cells[f"{verdict.FAILED_REQUESTS}: {fault.title}"], strict=True
+    )
+    return [f"{_median(outage)}, {_median(failed)} failed" for outage, failed in both]
+
+
+def _median(cell: str) -> str:
+    return cell.partition(" (")[0]
+
+
+def _counts() -> Iterator[tuple[str, str]]:
+    runs, causes, controls = _kept("faults"), _kept("why"), _kept("controls")
+    latest = {one["name"]: one for one in runs}.values()
+    passed, writes = sum(not one["findings"] for one in latest), sum(one["writes"] for one in latest)
+    violations = sum(bool(one["findings"]) for one in runs)
+    yield (
+        "`make faults`",
+        f"{passed} of {len(latest)} scenarios passed their last run, with {writes:,} acknowledged writes, "
+        f"on {_versions(latest)}. All runs together had {violations} violations.",
+    )
+    named = sum(one["named"] for one in causes)
+    yield "`hadb.why` after a scenario", f"{named} of {len(causes)} causes were identified."
+    caught = sum(one["verdict"] == "caught" for one in controls)
+    yield "`make controls`", f"{caught} of {len(controls)} broken settings were caught."
+    yield "`make chaos`", f"{chaos_record.summary(chaos_record.read(KEPT / 'chaos.json'))[-1]}."
+
+
+def _versions(runs: Iterable[dict[str, Any]]) -> str:
+    count = len({one["commit"] for one in runs})
+    return "one version of the code" if count == 1 else f"{count} versions of the code"
+
+
+def _kept(name: str) -> list[dict[str, Any]]:
+    return list(json.loads((KEPT / f"{name}.json").read_text(encoding="utf-8")))
+
+
+def _table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    padded = ([*row, *[""] * (len(head) - len(row))] for row in (head, ["---"] * len(head), *rows))
+    return "\n".join(f"| {' | '.join(row)} |" for row in padded)
+
+
+def main() -> None:
+    """Update the pages."""
+    for (name, mark), block in blocks().items():
+        page = ROOT / name
+        page.write_text(filled(page.read_text(encoding="utf-8"), mark, block), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
