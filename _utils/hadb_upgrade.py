@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 from hadb_core.database import db_config, db_facts
 from hadb_core.errors import HadbError, Refused
-from hadb_pair import BOOTED, PAUSE, Pair, Silent, say
+from hadb_pair import BOOTED, Pair, Silent, say
 
 REBOOT = "a reboot"
 # Every installation is written there.
@@ -20,6 +20,7 @@ _SERVER = re.compile(r"(mariadb|mysql|mysql-community)-server(-core)?(-[\d.]+)?"
 _BOOT = "/proc/sys/kernel/random/boot_id"
 _UNIT = "hadb-upgrade.service"
 _INSTALLED = 7200  # s for a whole release
+_POLL = 10  # s; each job of the minion takes CPU time from apt
 # systemd does all of it, up to the reboot: an update of Salt ends the job of the minion that has asked.
 _UPGRADE = (
     "systemd-run",
@@ -138,7 +139,7 @@ def _wait_for_boot(pair: Pair, node: str, before: str) -> str:
             if _state(pair, node) == "failed":
                 said = _run(pair, node, "journalctl", f"--unit={_UNIT}", "--lines=12", "--output=cat")
                 return f"the upgrade of {node} has failed, see `journalctl -u {_UNIT}` there:\n{said}"
-        time.sleep(PAUSE)
+        time.sleep(_POLL)
     return f"{node} has not come back from its upgrade"
 
 

@@ -23,11 +23,9 @@ def findings(facts: Facts) -> list[Finding]:
 
 def warnings(facts: Facts) -> list[Finding]:
     """Return what does not prevent a takeover or could not be found out, and a standby, which somebody wanted."""
-    return [
-        *(finding for finding, warning in _reasons(facts) if warning),
-        *_certificates(facts),
-        *of_service(facts, "warning"),
-    ]
+    of_nodes = [finding for finding, warning in _reasons(facts) if warning]
+    # The monitor and a fresh check may have found the same.
+    return list(dict.fromkeys([*of_nodes, *_certificates(facts), *of_service(facts, "warning")]))
 
 
 def of_service(facts: Facts, severity: str) -> list[Finding]:
@@ -57,7 +55,7 @@ def _reasons(facts: Facts) -> Iterator[tuple[Finding, bool]]:
     for node, known in facts.items():
         unfit = known.get("unfit", ())
         for one in () if is_error(unfit) else unfit:
-            finding = Finding(one.get("for") or node, STEP, "", one["found"], one["remedy"])
+            finding = Finding(one.get("for") or node, one.get("code", STEP), "", one["found"], one["remedy"])
             if finding not in told:
                 told.add(finding)
                 yield finding, bool(one.get("warning")) or one.get("code") == "standby"

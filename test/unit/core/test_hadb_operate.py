@@ -203,7 +203,7 @@ def test_a_node_is_back_when_it_could_take_over_and_everything_is_proven(
 
 def upgradable(operator: Operator, monkeypatch: pytest.MonkeyPatch, **packages: dict[str, str]) -> None:
     """Let nodes have these new packages, and no other reason for a reboot."""
-    monkeypatch.setattr(hadb_upgrade, "PAUSE", 0)
+    monkeypatch.setattr(hadb_upgrade, "_POLL", 0)
     operator.nodes.answers |= {
         "pkg_list_upgrades": {"db1": {}, "db2": {}, **packages},
         "file_lstat": both({"st_mtime": 100.0}),

@@ -460,7 +460,7 @@ def test_a_standby_on_purpose_is_said_once_and_is_no_failure(master):
         known = master.facts[node]["cluster"]
         known["nodes"]["db2"]["standby"] = True
         known["resources"]["fence-db1"] |= {"active": False, "node": ""}
-    told = "db2, takeover: the node is in standby. What to do: `crm node online db2`"
+    told = "db2, standby: the node is in standby. What to do: `crm node online db2`"
     assert master.runner.verify() == PROVEN | {"warnings": f"{told}\n{LONE}"}
 
 

@@ -35,7 +35,7 @@ def test_each_reason_is_told_once_and_a_standby_is_a_warning():
         "db1, takeover: its BMC has a different password. What to do: correct it"
     )
     assert report(warnings(facts)) == snapshot("""\
-db2, takeover: the node is in standby. What to do: `crm node online db2`
+db2, standby: the node is in standby. What to do: `crm node online db2`
 db2, takeover: LUN 3600 has 1 of 2 paths. What to do: `multipath -ll`\
 """)
 
@@ -187,3 +187,12 @@ def test_a_node_that_cannot_say_whether_it_is_fit_adds_no_reason():
     facts = whole()
     facts["db1"]["unfit"] = {"error": "Minion did not return"}
     assert findings(facts) == warnings(facts) == []
+
+
+def test_what_both_the_monitor_and_a_fresh_check_find_is_one_warning_with_its_code():
+    newer = {"code": "server-newer", "found": "a newer server", "remedy": "finish"}
+    facts = {
+        "db1": {"takeover": {"findings": [{**newer, "node": "db2", "severity": "warning"}]}},
+        "db2": {"unfit": [{**newer, "warning": True}]},
+    }
+    assert list(map(str, warnings(facts))) == ["db2, server-newer: a newer server. What to do: finish"]

@@ -27,6 +27,7 @@ COMPUTED = {
     "NO_GATEWAY": {notices.NO_GATEWAY},
     "NO_VOTE": {notices.NO_VOTE},
     "STEP": {takeover.STEP},
+    "one.get('code', STEP)": {takeover.STEP},
     "hold.code": {"standby", "maintenance", "held"},
     "kind": {"user", "group"},
     "self._waiting": {"commits-stalled", "writes-blocked"},
