@@ -26,7 +26,7 @@ _RELEASE_SECONDS = 3600.0
 _BACK_SECONDS = 600.0
 _BY_NAME = "ln -s apt /srv/bookworm; sed -i s,/srv/apt,/srv/bookworm, /etc/apt/sources.list.d/*"
 # Debian 13's fence-agents brings the SDKs of clouds, which a node of the lab would compile for a quarter of an hour.
-_NO_CLOUDS = "echo 'path-exclude=/usr/lib/python3/dist-packages/azure*' >/etc/dpkg/dpkg.cfg.d/no-clouds"
+_NO_BYTECODE = "dpkg-divert --local --rename /usr/bin/py3compile; ln -s /bin/true /usr/bin/py3compile"
 
 
 def test_debian_12_goes_to_13_node_by_node(tmp_path: Path) -> None:
@@ -42,7 +42,7 @@ def test_debian_12_goes_to_13_node_by_node(tmp_path: Path) -> None:
         lab.runner("switchover", "db1")
         debian.offer(lab, "trixie", "dist-upgrade")
         for node in lab.nodes:
-            lab.ask(node, f"{_BY_NAME}; {_NO_CLOUDS}")
+            lab.ask(node, f"{_BY_NAME}; {_NO_BYTECODE}")
         _follow_the_page(lab, Writer(lab, "debian upgrade", tmp_path))
     finally:
         down(lab)
