@@ -112,7 +112,7 @@ def change_key(stage: Stage) -> None:
         )
     finally:
         stage.lab.ask(stage.passive, f"sed -i s/a5/5a/ {_KEYS}")
-    stage.wait_told("OK: ")
+    stage.wait_told(f"{stage.passive} can take over")
 
 
 def _manage(lab: Lab, script: str) -> None:
