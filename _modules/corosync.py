@@ -89,7 +89,7 @@ def render(items: list[dict[str, Any]]) -> str:
 
 
 def diff(new: str, old: str | None = None) -> dict[str, Any]:
-    """Return how two corosync.conf files differ, and what it takes until the difference counts.
+    """Return how two corosync.conf files differ, and what each change needs to take effect.
 
     new
         The text of the one.

@@ -84,7 +84,7 @@ def install(group: str = "mysql") -> None:
 
 
 def reload(flavour: str = "mariadb", socket: str = _SOCKET) -> None:
-    """Let the running server take the files for new connections; open ones go on.
+    """Let the running server take the files for new connections; open ones continue.
 
     flavour, socket
         ``mariadb`` or ``mysql``, and the server's local socket.

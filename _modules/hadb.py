@@ -164,7 +164,7 @@ def interfaces():
 
 def faults():
     """
-    Return every fault of the pillar as a sentence with its path and what to do; empty means valid.
+    Return every validation error as a sentence with its path and what to do; empty means valid.
 
     CLI Example:
 
@@ -199,7 +199,7 @@ def this_run():
 
 def release():
     """
-    Return the release of hadb that this minion's modules are of.
+    Return the hadb release of this minion's modules.
 
     CLI Example:
 

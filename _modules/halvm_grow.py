@@ -147,7 +147,7 @@ def _run(*argv, **how):
 
 def sizes(wwids: list[str]) -> dict[str, dict[str, int]]:
     """
-    Return how large the array says that LUNs are, and how large this node takes them for.
+    Return how large the array says that LUNs are, and the size that this node sees.
 
     wwids
         The LUNs; one that is not seen is left out.

@@ -112,7 +112,7 @@ def login(
 
 @arguments.checked
 def power(address: str, action: str | bool, test: bool = False) -> dict[str, str] | None:
-    """Switch the machine of this BMC.
+    """Control the power of this BMC's machine.
 
     **Safety:** Pacemaker does not know of it; a node of the cluster is fenced with ``stonith_admin``.
 

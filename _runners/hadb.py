@@ -111,7 +111,7 @@ def watch(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def status(cluster: str | None = None) -> dict[str, Any]:
     """
-    Return what runs where, what the cluster waits for, what failed, what operators hold, and where fencing stands ready.
+    Return what runs where, what the cluster waits for, what failed, what operators hold, and where the fence devices run.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``. On a master without an hadb
@@ -228,7 +228,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def check(cluster: str | None = None) -> dict[str, Any]:
     """
-    Make the preflight of a first run, changing nothing of the nodes: are pillar, nodes, LUNs and BMCs as they should be?
+    Run the preflight checks of the pillar, nodes, LUNs and BMCs, without changing the nodes.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.

@@ -54,7 +54,7 @@ def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
 @hadb_salt.told(lambda: __context__)
 def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: str = "") -> dict[str, Any]:
     """
-    Return the cause of what happened last, and what both nodes' journals said of it, on one clock.
+    Return the cause of what happened last, with both nodes' journal lines on one clock.
 
     number
         Which one of ``hadb.history`` instead: 1 for its last line, 2 for the one before.

@@ -23,7 +23,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[str, Any]:
     """
-    Write one archive with what a support case needs to know of both nodes; no secret of the pillar is in it.
+    Collect both nodes' state and logs in one archive for a support case, without the pillar's secrets.
 
     name
         Of the archive, without its ending: ``case-123``, or a path. Default: ``hadb-`` and the time.

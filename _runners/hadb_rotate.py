@@ -21,7 +21,7 @@ def rotate(
     cluster: str | None = None, apply: bool = False, key: bool = False, test: bool = False
 ) -> dict[str, Any]:
     """
-    Return which passwords the pillar replaces, with the next step of each; BMCs can be given theirs, and Corosync a new key.
+    List the password changes in progress, set new BMC passwords, or replace the Corosync key.
 
     cluster
         Which one, where the master looks after several: one of its minions, or its ``cluster_name``.

@@ -13,6 +13,7 @@ from bench.peer import verdict
 from bench.peer.cases import FROZEN, KILLED, OF_ALL, POWER, SIDES, SWITCHOVER, TENFOLD, Fault
 from pages import filled
 from scenario.chaos import chaos_record
+from scenario.verdict.verdicts import FAIL, PASS
 
 ROOT = Path(__file__).resolve().parent.parent
 KEPT = ROOT / "test/results"
@@ -83,13 +84,22 @@ def _counts() -> Iterator[tuple[str, str]]:
     yield (
         "`make faults`",
         f"{passed} of {len(latest)} scenarios passed their last run, with {writes:,} acknowledged writes, "
-        f"on {_versions(latest)}. All runs together had {violations} violations.",
+        f"on {_versions(latest)}. Violations in all runs: {violations}.",
     )
     named = sum(one["named"] for one in causes)
     yield "`hadb.why` after a scenario", f"{named} of {len(causes)} causes were identified."
     caught = sum(one["verdict"] == "caught" for one in controls)
     yield "`make controls`", f"{caught} of {len(controls)} broken settings were caught."
-    yield "`make chaos`", f"{chaos_record.summary(chaos_record.read(KEPT / 'chaos.json'))[-1]}."
+    yield "`make chaos`", _chaos(chaos_record.read(KEPT / "chaos.json"))
+
+
+def _chaos(records: Sequence[chaos_record.Record]) -> str:
+    steps, passed = sum(one.count for one in records), sum(one.number_of(PASS) for one in records)
+    violations = sum(one.number_of(FAIL) + len(one.replayed) for one in records)
+    return (
+        f"{passed} of {steps} steps passed their last run. Violations in all runs: {violations}. "
+        f"Failure rate: {chaos_record.failure_rate(records)}."
+    )
 
 
 def _versions(runs: Iterable[dict[str, Any]]) -> str:

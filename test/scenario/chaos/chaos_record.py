@@ -104,6 +104,15 @@ def progress(found: Outcome, count: int, left: float) -> str:
     return f"{found.number}/{count} {found.text}: outage {outage}, {found.verdict}, {clock(left)} left"
 
 
+def failure_rate(records: Sequence[Record]) -> str:
+    """Return the upper bound of the failure rate in words, or why there is none."""
+    replayed = [one for record in records for one in record.replayed]
+    versions = len({one.commit for record in records for one in (*record.outcomes, *record.replayed)})
+    passed, failed = (sum(record.number_of(verdict) for record in records) for verdict in (PASS, FAIL))
+    failures = failed + len(replayed)
+    return _rate(failures, passed + failures) if versions < 2 else f"no bound over {versions} versions of the code"
+
+
 def summary(records: Sequence[Record]) -> list[str]:
     """Return what is told of runs; the last line is what counts."""
     outcomes = [found for record in records for found in record.outcomes]
@@ -112,9 +121,7 @@ def summary(records: Sequence[Record]) -> list[str]:
     replayed = [found for record in records for found in record.replayed]
     faulty = [f"{one.number}: {finding}" for one in outcomes if one.verdict != PASS for finding in one.findings]
     faulty += [f"{one.number}, at {one.commit}, played again: {finding}" for one in replayed for finding in one.findings]
-    versions = len({one.commit for one in (*outcomes, *replayed)})
-    failures = failed + len(replayed)
-    rate = _rate(failures, passed + failures) if versions < 2 else f"no bound over {versions} versions of the code"
+    failures, rate = failed + len(replayed), failure_rate(records)
     seeds = f"seed{'s' * (len(records) > 1)} {', '.join(str(record.seed) for record in records)}"
     return [
         *faulty, *([missing] if missing else []),
