@@ -240,7 +240,7 @@ def write_multipath_conf(path, content, carried=""):
 
         salt '*' hastorage.write_multipath_conf /etc/multipath.conf 'defaults {}'
     """
-    first = files.read(path) is None
+    first, drop_in = files.read(path) is None, files.read(multipath_carried.PATH)
     if first:
         files.replace(path, "")  # the trial needs something in whose place to show the new one
     if carried:
@@ -248,8 +248,10 @@ def write_multipath_conf(path, content, carried=""):
     try:
         check_multipath_conf(path, content)
     except HadbError:
-        if carried:
-            Path(multipath_carried.PATH).unlink()
+        if drop_in is None:
+            Path(multipath_carried.PATH).unlink(missing_ok=True)
+        else:
+            files.replace(multipath_carried.PATH, drop_in)
         if first:
             Path(path).unlink()
         raise

@@ -44,8 +44,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     directory, database = _directory(pair), pair.settings["database"]
     done = {}
     if not test:
-        if not pair.active:
-            raise HadbError("the database is not running: `salt-run hadb.status` says why")
+        pair.require_database()
         how = (directory, pair.settings["backup"]["keep"], database["config_file"], database["socket"])
         made = pair.watch("dbbackup.make", *how, through=pair.active)
         if "skipped" in made:

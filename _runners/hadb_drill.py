@@ -46,8 +46,7 @@ def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> 
         salt-run hadb.drill yes=True
     """
     pair = Pair(__opts__, cluster)
-    if not pair.active:
-        raise HadbError("the database is not running: `salt-run hadb.status` says why")
+    pair.require_database()
     first, second = pair.passive, pair.active
     pair.refuse_unable(first)
     pair.refuse_newer_server(first, "finish the upgrade first, see docs/howto/upgrade-debian.md")

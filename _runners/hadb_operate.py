@@ -152,8 +152,7 @@ def pending(cluster: str | None = None, apply: bool = False, test: bool = False)
         salt-run hadb.pending apply=True
     """
     pair = Pair(__opts__, cluster)
-    if not pair.active:
-        raise HadbError("the database is not running: `salt-run hadb.status` says why")
+    pair.require_database()
     if test or not apply:
         return {"waiting": _settings(pair, "dbinstance.pending")}
     settled = _settings(pair, "dbinstance.settle")

@@ -119,6 +119,11 @@ class Pair:
         """Return the other node."""
         return documents.peer_of(self.settings, node)
 
+    def require_database(self) -> None:
+        """Raise HadbError unless the database runs."""
+        if not self.active:
+            raise HadbError("the database is not running: `salt-run hadb.status` says why")
+
     def refuse_to_end(self, nodes: Collection[str], by_hand: str) -> None:
         """Raise Refused where a command must not reboot these nodes; ``by_hand`` is the way for the master's own, ``{}`` its name."""
         if (own := socket.gethostname()) in nodes:

@@ -99,7 +99,7 @@ def unusable(run_all: RunAll, settings: Mapping[str, str], volume: str) -> Itera
         become = ["setpriv", f"--reuid={user}", f"--regid={pwd.getpwnam(user).pw_gid}", "--init-groups"]
         return run(run_all, [*become, "test", test, path], answers=(0, 1)).code == 0
 
-    for one in db_paths.shared_files(settings, volume):
+    for one in db_paths.site_files(settings, volume):
         if not can("-r", one.path):
             yield one.option, f"user {user} cannot read {one.path}"
     # The trial leaves this path out, so it would not show.

@@ -127,3 +127,12 @@ def test_a_value_with_a_hash_reaches_the_server_and_the_agent():
     text = db_config.of_document(known)
     assert document_faults.faults(known) == []
     assert [db_config.of_server(text)["tmpdir"]] == db_config.needs(text) == ["/dbmnt/mysql/#tmp"]
+
+
+@pytest.mark.parametrize(
+    ("password", "expected"),
+    [("FILE:/etc/p", ["/etc/k", "/etc/p"]), ("FILE:/dbmnt/p", ["/etc/k"]), ("sesame", ["/etc/k"])],
+)
+def test_the_site_provides_the_keys_and_their_password(password, expected):
+    settings = DATADIR | {"file_key_management_filename": "/etc/k", "file_key_management_filekey": password}
+    assert [one.path for one in db_paths.site_files(settings, "/dbmnt")] == expected

@@ -141,6 +141,19 @@ def test_a_multipath_conf_that_multipath_refuses_leaves_the_old_one_in_place(
     assert [argv[0] for argv in node.ran] == ["unshare"]
 
 
+@pytest.mark.parametrize("before", ["devices {}", None])
+def test_a_refusal_leaves_the_carried_settings_as_they_were(node, tmp_path, monkeypatch, before):
+    monkeypatch.setattr(node.salt.utils.path, "which", lambda program: program)
+    file, drop_in = tmp_path / "multipath.conf", tmp_path / "carried.conf"
+    monkeypatch.setattr(node.multipath_carried, "PATH", str(drop_in))
+    if before:
+        drop_in.write_text(before)
+    node.err["unshare"] = f"1.2 | {file} line 1, invalid keyword: new\n"
+    with pytest.raises(Exception, match="invalid keyword"):
+        node.write_multipath_conf(str(file), "new", carried="blacklist {}")
+    assert (drop_in.read_text() if drop_in.exists() else None) == before
+
+
 @pytest.mark.parametrize("running", [True, False])
 def test_a_running_multipathd_reads_its_new_configuration(node, tmp_path, running):
     node.__salt__["service.status"] = lambda name: running
