@@ -11,9 +11,9 @@ from bench import results
 from bench.cases import OURS
 from bench.peer import verdict
 from bench.peer.cases import FROZEN, KILLED, OF_ALL, POWER, SIDES, SWITCHOVER, TENFOLD, Fault
-from pages import filled
+from pages import filled, table
 from scenario.chaos import chaos_record
-from scenario.verdict.verdicts import FAIL, PASS
+from scenario.verdict.verdicts import PASS
 
 ROOT = Path(__file__).resolve().parent.parent
 KEPT = ROOT / "test/results"
@@ -46,9 +46,9 @@ def blocks() -> dict[tuple[str, str], str]:
     head = ("event", "what clients see", "expected downtime", "Nova API requests", *_PEERS)
     excerpt = [(UNDER_LOAD[fault][0], *_medians(cells, fault)) for fault in OF_ALL]
     return {
-        ("docs/performance.md", "downtime"): _table(head, [*_under_load(cells), *_one_writer()]),
-        ("README.md", "peer"): _table(("event", *SIDES.values()), excerpt),
-        ("docs/reliability.md", "counts"): _table(("suite", "result"), _counts()),
+        ("docs/performance.md", "downtime"): table(head, [*_under_load(cells), *_one_writer()]),
+        ("README.md", "peer"): table(("event", *SIDES.values()), excerpt),
+        ("docs/reliability.md", "counts"): table(("suite", "result"), _counts()),
     }
 
 
@@ -94,11 +94,12 @@ def _counts() -> Iterator[tuple[str, str]]:
 
 
 def _chaos(records: Sequence[chaos_record.Record]) -> str:
-    steps, passed = sum(one.count for one in records), sum(one.number_of(PASS) for one in records)
-    violations = sum(one.number_of(FAIL) + len(one.replayed) for one in records)
+    """Return the last run, with its bound, and the violations of all."""
+    last = records[-1]
     return (
-        f"{passed} of {steps} steps passed their last run. Violations in all runs: {violations}. "
-        f"Failure rate: {chaos_record.failure_rate(records)}."
+        f"{last.number_of(PASS)} of {last.count} steps passed their last run, with seed {last.seed}. "
+        f"Failure rate: {chaos_record.failure_rate([last])}. "
+        f"Violations in all runs: {sum(one.failures for one in records)}."
     )
 
 
@@ -109,11 +110,6 @@ def _versions(runs: Iterable[dict[str, Any]]) -> str:
 
 def _kept(name: str) -> list[dict[str, Any]]:
     return list(json.loads((KEPT / f"{name}.json").read_text(encoding="utf-8")))
-
-
-def _table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    padded = ([*row, *[""] * (len(head) - len(row))] for row in (head, ["---"] * len(head), *rows))
-    return "\n".join(f"| {' | '.join(row)} |" for row in padded)
 
 
 def main() -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
+
 
 def filled(page: str, name: str, block: str) -> str:
     """Return a page with ``block`` between the marks ``<!-- NAME: begin -->`` and ``<!-- NAME: end -->``.
@@ -15,3 +17,9 @@ def filled(page: str, name: str, block: str) -> str:
         raise ValueError(f"the page needs {begin} and after it {end}, once each")
     # Without the blank lines, MkDocs takes the closing mark for a row of the table.
     return f"{before}{begin}\n\n{block.strip()}\n\n{end}{after}"
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
+    """Return a Markdown table. A short row ends in empty cells."""
+    padded = ([*row, *[""] * (len(head) - len(row))] for row in (head, ["---"] * len(head), *rows))
+    return "\n".join(f"| {' | '.join(map(str, row))} |" for row in padded)

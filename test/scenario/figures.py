@@ -13,9 +13,8 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any
 
-from pages import filled
+from pages import filled, table
 
 from scenario.chaos import chaos_record
 from scenario.faults import fault_cases
@@ -42,8 +41,8 @@ def faults(path: Path) -> str:
         _origin(path, (one["commit"] for one in played)),
         f"{fault_cases.report(verdicts, everything=False)[-1]}.",
         f"{held} of {len(played)} scenarios held, in {clock(took)}: {writes} acknowledged writes, {samples} samples.", "",
-        *_table(("scenario", "cases", "outage", "fenced", "acknowledged writes", "verdict", "code"), rows),
-        *(["", *_table(("violation, also of a scenario that held later", "code", "first finding"), met)] if met else []),
+        table(("scenario", "cases", "outage", "fenced", "acknowledged writes", "verdict", "code"), rows),
+        *(["", table(("violation, also of a scenario that held later", "code", "first finding"), met)] if met else []),
     ])  # fmt: skip
 
 
@@ -54,7 +53,7 @@ def why(path: Path) -> str:
     score = f"{len(asked) - len(missed)} of {len(asked)} causes were named."
     return "\n".join([
         _origin(path, (one["commit"] for one in asked)), score,
-        *(["", *_table(("not named", "what it said"), missed)] if missed else []),
+        *(["", table(("not named", "what it said"), missed)] if missed else []),
     ])  # fmt: skip
 
 
@@ -66,7 +65,7 @@ def controls(path: Path) -> str:
     return "\n".join([
         _origin(path, (one["commit"] for one in played)),
         f"{caught} of {len(played)} were caught, in {clock(sum(one['took'] for one in played))}.", "",
-        *_table(("broken", "by", "verdict"), rows),
+        table(("broken", "by", "verdict"), rows),
     ])  # fmt: skip
 
 
@@ -132,10 +131,6 @@ def _origin(path: Path, commits: Iterable[str]) -> str:
     """Return with what code a run's results came about, and on what day they were written."""
     day = datetime.fromtimestamp(path.stat().st_mtime, timezone.utc)
     return f"Code {', '.join(dict.fromkeys(commits))}, {day:%Y-%m-%d}."
-
-
-def _table(head: tuple[str, ...], rows: Iterable[tuple[Any, ...]]) -> list[str]:
-    return [f"| {' | '.join(str(cell) for cell in row)} |" for row in (head, ("---",) * len(head), *rows)]
 
 
 def _seconds(outage: float | None) -> str:

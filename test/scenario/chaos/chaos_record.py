@@ -68,6 +68,11 @@ class Record:
         """What tells a plan from others."""
         return self.seed, self.count, self.plan
 
+    @property
+    def failures(self) -> int:
+        """How many steps failed, also those that passed when they were played again."""
+        return self.number_of(FAIL) + len(self.replayed)
+
     def number_of(self, verdict: str) -> int:
         """Return how many steps ended so."""
         return sum(outcome.verdict == verdict for outcome in self.outcomes)
@@ -106,22 +111,20 @@ def progress(found: Outcome, count: int, left: float) -> str:
 
 def failure_rate(records: Sequence[Record]) -> str:
     """Return the upper bound of the failure rate in words, or why there is none."""
-    replayed = [one for record in records for one in record.replayed]
     versions = len({one.commit for record in records for one in (*record.outcomes, *record.replayed)})
-    passed, failed = (sum(record.number_of(verdict) for record in records) for verdict in (PASS, FAIL))
-    failures = failed + len(replayed)
+    passed, failures = sum(record.number_of(PASS) for record in records), sum(record.failures for record in records)
     return _rate(failures, passed + failures) if versions < 2 else f"no bound over {versions} versions of the code"
 
 
 def summary(records: Sequence[Record]) -> list[str]:
     """Return what is told of runs; the last line is what counts."""
     outcomes = [found for record in records for found in record.outcomes]
-    passed, failed, unknown = (sum(record.number_of(verdict) for record in records) for verdict in (PASS, FAIL, UNKNOWN))
+    passed, unknown = (sum(record.number_of(verdict) for record in records) for verdict in (PASS, UNKNOWN))
     cases, _, missing = coverage(case for found in outcomes if found.verdict == PASS for case in found.cases).partition("; ")
     replayed = [found for record in records for found in record.replayed]
     faulty = [f"{one.number}: {finding}" for one in outcomes if one.verdict != PASS for finding in one.findings]
     faulty += [f"{one.number}, at {one.commit}, played again: {finding}" for one in replayed for finding in one.findings]
-    failures, rate = failed + len(replayed), failure_rate(records)
+    failures, rate = sum(record.failures for record in records), failure_rate(records)
     seeds = f"seed{'s' * (len(records) > 1)} {', '.join(str(record.seed) for record in records)}"
     return [
         *faulty, *([missing] if missing else []),
