@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from contextlib import nullcontext
 from functools import partial
@@ -22,6 +23,8 @@ from scenario.stage import Stage, wait_whole
 
 pytestmark = pytest.mark.upgrade
 
+# The results are kept by name, and `make faults` has two runs.
+_ON = " on Debian 12" if os.environ.get("DISTRO") == "debian12" else ""
 # Whatever is restarted has another process. Of Salt's minion the first one: the others are its jobs.
 _PROCESSES = """
 for name in mariadbd mysqld corosync pacemakerd; do echo "$name $(pidof $name)"; done
@@ -48,7 +51,7 @@ def test_cluster_of_the_release_before_is_taken_over(
         build(blank)
         wait_whole(blank)
     act = partial(_upgrade_and_back, release=release)
-    result = play(blank, Scenario(f"upgrade from {release.name} and back", act, budget=NO_OUTAGE))
+    result = play(blank, Scenario(f"upgrade from {release.name} and back{_ON}", act, budget=NO_OUTAGE))
     record(result)
     assert not result.findings, "\n" + "\n".join(result.findings)
 
