@@ -78,7 +78,7 @@ class Asleep(Exception):
     pass
 
 
-def tested(node, monkeypatch):
+def after_fence_test(node, monkeypatch):
     """Return the fence test after one round."""
 
     def sleep(_):
@@ -92,14 +92,14 @@ def tested(node, monkeypatch):
 
 
 def test_fencing_is_proven_only_by_a_device_that_answers_and_only_for_seconds(node, cluster, monkeypatch):
-    assert not tested(node, monkeypatch).is_proven
+    assert not after_fence_test(node, monkeypatch).is_proven
     node.peer = Reach(LOST)
-    test = tested(node, monkeypatch)
+    test = after_fence_test(node, monkeypatch)
     assert test.is_proven
     node.now += 10
     assert not test.is_proven
     cluster.failing.add("stonith_admin")
-    assert not tested(node, monkeypatch).is_proven
+    assert not after_fence_test(node, monkeypatch).is_proven
 
 
 @pytest.mark.parametrize(
