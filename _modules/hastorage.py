@@ -248,9 +248,9 @@ def write_multipath_conf(path, content, carried=""):
     try:
         check_multipath_conf(path, content)
     except HadbError:
-        if drop_in is None:
-            Path(multipath_carried.PATH).unlink(missing_ok=True)
-        else:
+        if carried and drop_in is None:
+            Path(multipath_carried.PATH).unlink()
+        elif carried:
             files.replace(multipath_carried.PATH, drop_in)
         if first:
             Path(path).unlink()

@@ -55,7 +55,7 @@ ROLES = {
 DIRECTORIES = frozenset(" ".join(_DIRECTORIES.values()).split())
 KEYS = ("file_key_management_filename", "des_key_file")
 """With another such file a server cannot read the data."""
-_PASSWORD = "file_key_management_filekey"
+_FILEKEY = "file_key_management_filekey"
 # Certificates may be each node's own. The digest of a password could be tried out, so a trial server proves that one.
 _SAME_ON_BOTH = re.compile(rf"{'|'.join(KEYS)}|ft_stopword_file|init_file|\w+_(private|public)_key_path")
 # Of a value that is more than a path: where its paths are.
@@ -65,7 +65,7 @@ _PARTS = {
     "innodb_data_file_path": r"(?:^|;)([^:;]+)",
     "innodb_temp_data_file_path": r"(?:^|;)([^:;]+)",
     "innodb_redo_log_archive_dirs": r":([^;]+)",
-    _PASSWORD: r"^FILE:(.+)",
+    _FILEKEY: r"^FILE:(.+)",
     "language": r".*/.*",
     "secure_file_priv": r"^/.*",
     "wsrep_provider": r"^/.*",
@@ -147,7 +147,7 @@ def shared_files(settings: Mapping[str, str], mount_point: str) -> list[Use]:
 def site_files(settings: Mapping[str, str], mount_point: str) -> list[Use]:
     """Return the files that the site has to put on both nodes: the shared ones, and the password of the keys."""
     return shared_files(settings, mount_point) + [
-        one for one in uses(settings) if one.option == _PASSWORD and not one.is_in(mount_point)
+        one for one in uses(settings) if one.option == _FILEKEY and not one.is_in(mount_point)
     ]
 
 
@@ -190,9 +190,9 @@ def remarks(settings: Mapping[str, str], mount_point: str) -> Iterator[str]:
                 f"{db_settings.WHERE}:{one.option}: hadb does not know what the server keeps in {one.path}; "
                 f"if a recovery needs it, write a path below {mount_point}"
             )
-    if not settings.get(_PASSWORD, "FILE:").startswith("FILE:"):
+    if not settings.get(_FILEKEY, "FILE:").startswith("FILE:"):
         yield (
-            f"{db_settings.WHERE}:{_PASSWORD}: everybody can read this password in the option file; "
+            f"{db_settings.WHERE}:{_FILEKEY}: everybody can read this password in the option file; "
             "put it into a file on both nodes, and write `FILE:/that/file`"
         )
 
