@@ -89,7 +89,7 @@ def faults(
     old = server_paths.configured(path)
     if old and server_paths.is_made(datadir):
         # An operator moves these onto the volume while the server is stopped.
-        movable = [] if places.socket_made(chosen["socket"]) else db_paths.misplaced(old, volume)
+        movable = [] if places.socket_made(old.get("socket", "")) else db_paths.misplaced(old, volume)
         found += [
             one for one in db_fixed.changed(old, chosen) if one[0] not in {use.option for use in movable}
         ]
@@ -214,7 +214,7 @@ def _zone_is_known(zone: str, chosen: dict[str, str], path: str) -> bool:
         or db_config.of_server(files.read(path) or "").get("default_time_zone") == zone
     ):
         return True
-    if pathlib.Path(chosen["socket"]).is_socket():
+    if pathlib.Path(chosen.get("socket", "")).is_socket():
         return bool(
             db_client.query(__salt__["cmd.run_all"], db_facts.zone(zone), chosen["socket"])[0]["known"]
         )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import socket
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -56,13 +57,15 @@ def judged(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., lis
     monkeypatch.setattr(db_server, "DIRECTORY", str(tmp_path / "run"))
     monkeypatch.setattr(db_client, "which", lambda names: names[0])
 
-    def judge(run_all: Any, memory: str = "MemTotal:  1048576 kB\n", **how: Any) -> list[str]:
+    def judge(
+        run_all: Any, memory: str = "MemTotal:  1048576 kB\n", config: str = CONFIG, **how: Any
+    ) -> list[str]:
         module = load("_modules/dbtrial.py", salt={"cmd.run_all": run_all})
         (tmp_path / "meminfo").write_text(memory)
         monkeypatch.setattr(module, "_MEMORY", tmp_path / "meminfo")
         monkeypatch.setattr(module, "_ACCEPTED", str(tmp_path / "accepted"))
         monkeypatch.setattr(module, "_PACKAGES", str(tmp_path / "packages"))
-        text = CONFIG.format(user=getpass.getuser(), data=tmp_path)
+        text = config.format(user=getpass.getuser(), data=tmp_path)
         found: list[str] = module.faults(text, settings=PILLAR, **how)
         assert not (tmp_path / "run").exists()
         return found
@@ -183,3 +186,26 @@ def test_what_the_instance_was_made_with_stays(judged: Callable[..., list[str]],
     assert len(judged(Server().run_all, path=str(old))) == 1
     (tmp_path / "mysql").mkdir()
     assert "innodb_page_size" not in PILLAR and len(judged(Server().run_all, path=str(old))) == 2
+
+
+def test_a_misplaced_path_may_change_only_while_the_server_in_force_is_stopped(judged, tmp_path):
+    old = tmp_path / "old.cnf"
+    old.write_text(f"[mysqld]\ndatadir = {tmp_path}\nsocket = {tmp_path}/old\ninnodb_undo_directory = /ssd\n")
+    (tmp_path / "mysql").mkdir()
+
+    def refused():
+        return any("innodb_undo_directory was" in one for one in judged(Server().run_all, path=str(old)))
+
+    assert not refused()
+    with socket.socket(socket.AF_UNIX) as running:
+        running.bind(str(tmp_path / "old"))
+        assert refused()
+
+
+def test_an_option_file_needs_no_socket(judged, tmp_path):
+    old = tmp_path / "old.cnf"
+    old.write_text(f"[mysqld]\ndatadir = {tmp_path}\n")
+    (tmp_path / "mysql").mkdir()
+    bare = "[mysqld]\nuser = {user}\ndatadir = {data}\n"
+    assert judged(Server().run_all, config=bare, path=str(old)) == []
+    assert load("_modules/dbtrial.py")._zone_is_known("UTC", {}, str(old)) is False
