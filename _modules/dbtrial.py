@@ -209,10 +209,7 @@ def _too_large(chosen: dict[str, str]) -> list[tuple[str, str]]:
 
 def _zone_is_known(zone: str, chosen: dict[str, str], path: str) -> bool:
     """Return whether a server would start with this zone: a named one needs tables that only the instance has."""
-    if (
-        not db_trial.is_named(zone)
-        or db_config.of_server(files.read(path) or "").get("default_time_zone") == zone
-    ):
+    if not db_trial.is_named(zone) or server_paths.configured(path).get("default_time_zone") == zone:
         return True
     if pathlib.Path(chosen.get("socket", "")).is_socket():
         return bool(
