@@ -13,7 +13,7 @@ from scenario import results, two_clusters
 from scenario.at_once import of_each
 from scenario.client.writer import Writer
 from scenario.formula.salt_result import failed, orchestration
-from scenario.lab import UP_SECONDS, Lab, document
+from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.results import Result
 from scenario.scenario import FAILOVER, Scenario, play
 from scenario.session import down
@@ -33,8 +33,11 @@ def test_two_clusters_are_built_looked_at_and_broken_at_the_same_time(
     lab.verb("down")
     lab.verb("up", f"--topology={topology}", f"--pillar={pillar}", "--no-state-events", timeout=UP_SECONDS)
     try:
+        # The builds share the cores that carry one pair in the other tests.
+        seconds = len(labs) * ORCHESTRATION_SECONDS
         built = of_each(
-            list(labs), lambda name: orchestration(document(labs[name].orchestrate(_named(name))))
+            list(labs),
+            lambda name: orchestration(document(labs[name].orchestrate(_named(name), timeout=seconds))),
         )
         for name, steps in built.items():
             assert not failed(steps), failed(steps)
