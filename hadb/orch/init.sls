@@ -44,11 +44,13 @@
 {{ check("sbd watches both nodes", "hadb.proven", proof="sbd", within=30) }}
 {% endif %}
 {{ step("cluster is configured", [nodes[hadb.bootstrap_node]], "hadb.cluster.cib") }}
+{{ check("fencing answers for the right node", "hadb.proven", proof="fencing", within=240) }}
+{{ check("database runs on one node", "hadb.proven", proof="placement", within=300) }}
+{# After the two that wait: while Pacemaker starts the database, a slow node's minion may be too late for a step that asks once.
+    And sbd goes only when the other fencing devices are proven. #}
 {% if hadb.fencing.sbd is not defined %}
 {{ check("SBD is on no node", "sbd.agreed", nodes=nodes) }}
 {% endif %}
-{{ check("fencing answers for the right node", "hadb.proven", proof="fencing", within=240) }}
-{{ check("database runs on one node", "hadb.proven", proof="placement", within=300) }}
 {% if hadb.fencing.reservations %}
 {{ check("LUNs are reserved for that node", "hadb.proven", proof="reservations", within=30) }}
 {% endif %}
