@@ -49,6 +49,8 @@ def faults(path: Path) -> str:
 def why(path: Path) -> str:
     """Return how often `hadb.why` named the cause that was played, and what it said otherwise. Raises FileNotFoundError when it was not asked."""
     asked = json.loads(path.read_text(encoding="utf-8"))
+    if not asked:
+        raise FileNotFoundError(path)
     missed = [(one["scenario"], one["said"]) for one in asked if not one["named"]]
     score = f"{len(asked) - len(missed)} of {len(asked)} causes were named."
     return "\n".join([

@@ -82,6 +82,9 @@ def test_nothing_measured_leaves_the_page_alone(tmp_path: Path) -> None:
     page = tmp_path / "reliability.md"
     page.write_text(PAGE, encoding="utf-8")
     assert figures.fill(tmp_path, page, tmp_path) == []
+    (tmp_path / "scenario").mkdir()
+    (tmp_path / "scenario/causes.json").write_text("[]", encoding="utf-8")
+    assert figures.fill(tmp_path, page, tmp_path) == []
     assert page.read_text(encoding="utf-8") == PAGE
 
 
@@ -89,7 +92,8 @@ def test_shipped_page_has_a_place_for_each(tmp_path: Path) -> None:
     page = tmp_path / "reliability.md"
     page.write_text(figures.PAGE.read_text(encoding="utf-8"), encoding="utf-8")
     measured(tmp_path)
-    (tmp_path / "scenario/causes.json").write_text("[]", encoding="utf-8")
+    asked = [{"scenario": "server killed", "said": "it was killed", "named": True, "commit": "abc1234"}]
+    (tmp_path / "scenario/causes.json").write_text(json.dumps(asked), encoding="utf-8")
     control.write([], tmp_path / "controls")
     chaos_record.write([Record(1, 1, "f00")], tmp_path / "chaos")
     assert figures.fill(tmp_path, page, tmp_path) == list(figures.PARTS)
