@@ -262,6 +262,11 @@ def test_a_watcher_is_told_what_to_watch_and_ends_with_the_stop(node: Node) -> N
     assert node.act("monitor").returncode == NOT_RUNNING
 
 
+def test_the_watcher_does_not_start_behind_everything_else_on_a_busy_node(node: Node) -> None:
+    started(node)
+    assert os.getpriority(os.PRIO_PROCESS, watcher(node)) == os.getpriority(os.PRIO_PROCESS, 0)
+
+
 def test_a_dead_watcher_is_started_again_by_the_monitor(node: Node) -> None:
     started(node)
     first = watcher(node)
