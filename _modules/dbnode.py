@@ -363,7 +363,9 @@ def _port(database: dict[str, Any]) -> Iterator[Finding]:
     if places.has_instance(Path(database["datadir"])) or instance.holder():
         return
     taken = list(db_fitness.taken(database["port"], [files.read(table) or "" for table in _SOCKETS]))
-    if taken and __salt__["dbinstance.ping"](database["socket"]):
+    if not taken or instance.is_held():
+        return
+    if __salt__["dbinstance.ping"](database["socket"]):
         yield db_fitness.removed(database["datadir"])
     else:
         yield from taken

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import mmap
 import os
@@ -74,6 +75,22 @@ def holder() -> int:
     """Return the process that holds the port, 0 where there is none."""
     pid, name = _process(HOLDER_FILE)
     return pid if name == HOLDER_NAME else 0
+
+
+def is_held() -> bool:
+    """Return whether a listener that was just seen can be the holder's, which listens before its number is noted."""
+    try:
+        turn = os.open(STATE, os.O_RDONLY)
+    except FileNotFoundError:
+        return False
+    try:
+        # Whoever starts a holder has this lock until the number is noted.
+        fcntl.flock(turn, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return True
+    finally:
+        os.close(turn)
+    return bool(holder())
 
 
 def _installed() -> list[int]:

@@ -184,7 +184,9 @@ class Readiness:
         if instance.holder():
             return
         tables = [files.read(self._needs.root / "proc/net" / name) or "" for name in ("tcp", "tcp6")]
-        yield from db_fitness.taken(self._needs.database["port"], tables)
+        taken = list(db_fitness.taken(self._needs.database["port"], tables))
+        if taken and not instance.is_held():
+            yield from taken
 
     def _nics(self) -> Iterator[Finding]:
         for nic in self._needs.nics:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import getpass
 import os
 from pathlib import Path
@@ -10,6 +11,7 @@ import pytest
 
 from documents import ROOT
 from hadb_core.effects import places
+from hadb_core.port import instance
 from hadb_core.process import directly
 from hadb_core.status.readiness import Needs, Readiness
 
@@ -108,6 +110,16 @@ def test_all_faults_are_named_at_once_also_beside_a_check_that_cannot_tell(node)
     node.write("proc/net/tcp", LISTENS)
     (node.home / "my.cnf").unlink()
     assert [one.code for one in node.readiness.findings()] == ["server-unstartable", "port-taken"]
+
+
+def test_a_holder_of_the_port_that_is_being_started_is_no_other_program(node, monkeypatch):
+    monkeypatch.setattr(instance, "STATE", str(node.home / "run"))
+    node.write("proc/net/tcp", LISTENS)
+    turn = os.open(instance.STATE, os.O_RDONLY)
+    fcntl.flock(turn, fcntl.LOCK_EX)
+    assert node.found() == []
+    os.close(turn)
+    assert node.found() == ["another program listens on port 3306"]
 
 
 def test_the_server_is_asked_under_another_name_and_again_only_after_a_change(node):
