@@ -22,9 +22,9 @@ from hadb_core.database import db_config, db_content, db_directories, db_facts, 
 from hadb_core.effects import db_client, expiry, places, server_paths
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
 from hadb_core.findings import Finding, finding
-from hadb_core.port import instance
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, started_by
+from hadb_core.status import readiness
 
 __virtualname__ = "dbnode"
 
@@ -33,7 +33,6 @@ _RUNNING = pathlib.Path("/run/systemd/system")  # exists while systemd runs, sd_
 _OF_PACEMAKER = "50-pacemaker.conf"
 _UNITS = pathlib.Path("/etc/systemd/system")
 _APPARMOR = places.KERNEL
-_SOCKETS = ("/proc/net/tcp", "/proc/net/tcp6")
 
 
 def __virtual__() -> str:
@@ -359,11 +358,11 @@ def _account(user: dict[str, Any]) -> Iterator[Finding]:
 
 
 def _port(database: dict[str, Any]) -> Iterator[Finding]:
-    # Where the instance is, its own server listens; before that, the port is held for it.
-    if places.has_instance(Path(database["datadir"])) or instance.holder():
+    # Where the instance is, its own server listens.
+    if places.has_instance(Path(database["datadir"])):
         return
-    taken = list(db_fitness.taken(database["port"], [files.read(table) or "" for table in _SOCKETS]))
-    if not taken or instance.is_held():
+    taken = readiness.port_taken(database["port"])
+    if not taken:
         return
     if __salt__["dbinstance.ping"](database["socket"]):
         yield db_fitness.removed(database["datadir"])

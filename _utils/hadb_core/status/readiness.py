@@ -180,13 +180,7 @@ class Readiness:
                 yield finding("server-unstartable", f"{path} ({use.option}) is missing", remedy)
 
     def _port(self) -> Iterator[Finding]:
-        # The VIPs come before the volume, and the port is then held for the server.
-        if instance.holder():
-            return
-        tables = [files.read(self._needs.root / "proc/net" / name) or "" for name in ("tcp", "tcp6")]
-        taken = list(db_fitness.taken(self._needs.database["port"], tables))
-        if taken and not instance.is_held():
-            yield from taken
+        yield from port_taken(self._needs.database["port"], self._needs.root)
 
     def _nics(self) -> Iterator[Finding]:
         for nic in self._needs.nics:
@@ -220,6 +214,16 @@ class Readiness:
         """Return the fields of the last mount at a place; nothing where there is none."""
         rows = [line.split() for line in files.text(self._needs.root / "proc/mounts").splitlines()]
         return next((row for row in reversed(rows) if row[1] == point), [])
+
+
+def port_taken(port: int, root: Path = Path("/")) -> list[Finding]:
+    """Return the finding that something other than hadb's holder listens on the database's port."""
+    # The VIPs come before the volume, and the port is then held for the server.
+    if instance.holder():
+        return []
+    tables = [files.read(root / "proc/net" / name) or "" for name in ("tcp", "tcp6")]
+    taken = list(db_fitness.taken(port, tables))
+    return taken if taken and not instance.is_held() else []
 
 
 def _uid(name: str) -> int | None:
