@@ -65,6 +65,8 @@ _RULES = (
     ("systemd", _STOPPED, "{1} on {node} was stopped or restarted, by hand or by an upgrade"),
     ("kernel", r"Out of memory: Killed process \d+ \((?:mariadbd|mysqld)\)",
      "{node} had no memory left, so its kernel killed the server"),
+    # The next attempt finds the node off, though it had power when it failed.
+    ("pacemaker-fenced", r"fence_hadb: (BMC \S+ took the command 'power off'.+?)(?: \]|$)", "fencing had failed: {1}"),
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stopped responding: frozen, panicked, or rebooting"),

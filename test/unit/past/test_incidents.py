@@ -139,6 +139,16 @@ def test_the_root_stands_above_what_follows_from_it() -> None:
     assert [told(one) for one in incidents(said)] == ["db2 had lost every path to a LUN"]
 
 
+def test_a_node_that_a_slow_bmc_switched_off_had_not_lost_its_power() -> None:
+    slow = "BMC 10.20.0.102 took the command 'power off', but after 20 s it says: on"
+    said = [
+        Said(1.0, "db1", "pacemaker-controld", "notice: Node db2 state is now lost"),
+        Said(23.6, "db1", "pacemaker-fenced", f"warning: fence_hadb[1785] stderr: [ fence_hadb: {slow} ]"),
+        Said(25.2, "db1", "fence_hadb", "db2 was off already"),
+    ]
+    assert [told(one) for one in incidents(said)] == [f"fencing had failed: {slow}"]
+
+
 def test_what_was_done_to_the_other_node_is_no_cause_of_an_outage() -> None:
     stopped = Said(
         1.0, "db1", "systemd", "Stopping pacemaker.service - Pacemaker High Availability Cluster Manager..."
