@@ -17,7 +17,7 @@ from contextlib import contextmanager, suppress
 import measured
 import pymysql
 import pytest
-from agent_chroot import SUCCESS, alive, environment, kill, wait_until
+from agent_chroot import GENERIC, NOT_RUNNING, SUCCESS, alive, environment, kill, wait_until
 from database_agent import INSTANCE, Database
 
 from hadb_core.database import db_config
@@ -58,12 +58,17 @@ class Site:
         with self._config.open("a") as config:
             config.writelines(f"{name} = {value}\n" for name, value in settings.items())
 
-    def address(self, action: str, vip: str = VIP) -> None:
+    def describe(self, **settings: object) -> None:
+        file = self.db.node.work / "etc/monitor.json"
+        file.write_text(json.dumps(json.loads(file.read_text()) | settings))
+
+    def address(self, action: str, vip: str = VIP, expected: int = SUCCESS) -> str:
         parameters = {"ip": vip, "cidr_netmask": "64" if ":" in vip else "24", "nic": "eth0"}
         given = environment("address", parameters) | {"OCF_RESOURCE_INSTANCE": f"vip-{vip}"}
         script = f"mount -t sysfs sysfs /sys && exec /mnt/hadb/files/agents/address {action}"
         done = self.db.inside(["sh", "-c", script], given)
-        assert done.returncode == SUCCESS, done.stderr
+        assert done.returncode == expected, done.stderr
+        return done.stderr
 
     def serve(self) -> int:
         self.address("start")
@@ -143,6 +148,33 @@ def test_clients_of_every_vip_wait_for_the_server(site: Site) -> None:
     assert site.warnings() == ""
 
 
+@pytest.mark.parametrize("address", ["0.0.0.0", "127.0.0.1"])
+def test_a_vip_does_not_start_in_front_of_another_program(site: Site, address: str) -> None:
+    site.describe(mount_point="/not-mounted")
+    with socket.create_server((address, site.port)):
+        assert f"another program listens on port {site.port}" in site.address("start", expected=GENERIC)
+        site.address("monitor", expected=NOT_RUNNING)
+    site.serve()
+    assert is_greeted(site.connect())
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_the_databases_own_server_is_no_other_program(site: Site, is_known: bool) -> None:
+    site.db.environment["HADB_CODE"] = "/nowhere"
+    site.db.started()
+    site.db.environment["HADB_CODE"] = "/mnt/_utils"
+    pid_file = site.db.run / "hadb/agents/db-server.pid"
+    pid = pid_file.read_text()
+    if is_known:
+        site.describe(mount_point="/not-mounted")
+    else:
+        # Like a server that was started by hand.
+        pid_file.unlink()
+    site.address("start")
+    pid_file.write_text(pid)
+    assert is_greeted(site.connect())
+
+
 def test_without_hadbs_code_clients_are_refused_and_the_server_starts(site: Site) -> None:
     site.db.environment["HADB_CODE"] = "/nowhere"
     site.address("start")
@@ -190,7 +222,7 @@ def test_a_running_server_gets_a_holder_and_a_killed_holder_is_replaced(site: Si
 
 @pytest.mark.parametrize("change", ["another release", "stock agents"])
 def test_the_port_is_free_for_an_agent_that_knows_no_holder(site: Site, change: str) -> None:
-    agent, settings = site.db.run / "ocf/resource.d/hadb/server", site.db.node.work / "etc/monitor.json"
+    agent = site.db.run / "ocf/resource.d/hadb/server"
     agent.parent.mkdir(parents=True)
     agent.write_text("of today")
     site.db.environment["OCF_ROOT"] = "/run/ocf"
@@ -199,7 +231,7 @@ def test_the_port_is_free_for_an_agent_that_knows_no_holder(site: Site, change: 
     if change == "another release":
         agent.write_text("of 1.0.0")
     else:
-        settings.write_text(json.dumps(json.loads(settings.read_text()) | {"agents": "stock"}))
+        site.describe(agents="stock")
     wait_until(lambda: not alive(holder))
     if change == "stock agents":
         assert site.db.does("monitor", depth=10) == SUCCESS and not site.holder

@@ -1,7 +1,7 @@
 """What the resource agents call: ``python3 -m hadb_core.port VERB``.
 
 hold
-    Keep the port open from now on.
+    Keep the port open from now on. Exit code 3: another program has it.
 launch COMMAND...
     Become the server, with the port that is held.
 leave VIP COMMAND...
@@ -17,6 +17,8 @@ import sys
 
 from hadb_core.port import holder
 from hadb_core.port.instance import Instance
+
+_TAKEN = 3  # PORT_TAKEN in agent.sh
 
 
 def main(verb: str, *words: str) -> int:
@@ -38,5 +40,8 @@ def main(verb: str, *words: str) -> int:
 if __name__ == "__main__":
     try:
         sys.exit(main(*sys.argv[1:]))
+    except holder.PortTakenError as error:
+        print(error, file=sys.stderr)
+        sys.exit(_TAKEN)
     except OSError as error:
         sys.exit(str(error))

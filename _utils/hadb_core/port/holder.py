@@ -23,6 +23,10 @@ _FIRST_USE = 10  # s in which the VIP or the server follows that the port was op
 _FIRST_PASSED = 3  # sd_listen_fds(3)
 
 
+class PortTakenError(Exception):
+    """Another program listens where the server will. A VIP would bring it the database's clients."""
+
+
 def hold(ours: Instance) -> None:
     """Have a process in the background hold the port: the running server's listeners, or new ones."""
     turn = os.open(instance.STATE, os.O_RDONLY)
@@ -30,6 +34,10 @@ def hold(ours: Instance) -> None:
     fcntl.flock(turn, fcntl.LOCK_EX)
     if instance.holder():
         return
+    if not ours.may_run():
+        for address, port in ours.endpoints():
+            if sockets.is_taken(address, port):
+                raise PortTakenError(f"another program listens on port {port}; `ss -ltnp` names it")
     listeners = _listeners(ours) if ours.takes_sockets() else []
     if not listeners:
         _note("none")

@@ -61,9 +61,16 @@ class Instance:
 
     def has_lost_its_volume(self) -> bool:
         """Return whether the LUNs were given up or the filesystem has failed. The node is then about to be fenced."""
+        has_failed = bool(self._mount_flags() & {"ro", "emergency_ro", "shutdown"})
+        return os.path.exists(f"{STATE}/storage-given-up") or has_failed
+
+    def may_run(self) -> bool:
+        """Return whether a server of this database can be running here, also one that was started by hand."""
+        return bool(server() or self._mount_flags())
+
+    def _mount_flags(self) -> set[str]:
         mounts = (line.split() for line in _text("/proc/self/mounts").splitlines())
-        flags = {flag for mount in mounts if mount[1] == self._mount_point for flag in mount[3].split(",")}
-        return os.path.exists(f"{STATE}/storage-given-up") or bool(flags & {"ro", "emergency_ro", "shutdown"})
+        return {flag for mount in mounts if mount[1] == self._mount_point for flag in mount[3].split(",")}
 
 
 def server() -> int:

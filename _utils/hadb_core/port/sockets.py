@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import errno
 import os
 import select
 import socket
@@ -41,6 +42,16 @@ def is_local(address: str) -> bool:
         except OSError:
             return False
         return True
+
+
+def is_taken(address: str, port: int) -> bool:
+    """Return whether a listener is in the way of a new one. The probe does not listen, so it is in nobody's way."""
+    try:
+        with tcp(address) as probe:
+            probe.bind((address, port))
+    except OSError as error:
+        return error.errno == errno.EADDRINUSE
+    return False
 
 
 def canonical(address: str) -> str:

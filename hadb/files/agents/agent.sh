@@ -88,15 +88,18 @@ gone() {
 
 # The database's port, see hadb_core/port: it is held while no server runs, and drained before a planned stop.
 port_code=${HADB_CODE:-/usr/lib/hadb/${hadb_release-}}
+PORT_TAKEN=3
 
-# port SECONDS VERB...: false where that has failed. No action fails with it: clients are then refused instead of waiting.
+# port SECONDS VERB...: false where that has failed, and clients are refused instead of waiting. Only $PORT_TAKEN is a
+# reason for an action to fail; $port_said then explains it.
 port() {
     [ -d "$port_code/hadb_core/port" ] || return 1
     port_limit=$1
     shift
     port_said=$(cd "$port_code" && exec timeout --foreground -k 1 "$port_limit" python3 -ES -m hadb_core.port "$@" 2>&1 </dev/null) && return
+    port_status=$?
     log warning "port $1: ${port_said:-no end within $port_limit s}"
-    return 1
+    return "$port_status"
 }
 
 # Whether a process holds the port. Sets $port_holder, which is "none" where the server cannot take a held port.
