@@ -87,7 +87,8 @@ CAUSES: Mapping[str, str] = {
     "links in the data directory": "the server on .* hung",
     "paths of the active lost, its bmc too": _PATHS,
     "crashes beside a cut-off passive": _KILLED,
-    "holder of the port killed": _KILLED,
+    # It ends with a switchover.
+    "holder of the port killed": _MOVED,
     "target lost while clients wait at it": f"{_MOVED}|{_POWER}",
     "server overloaded": f"overloaded|{_NOTHING}",
     "commits stand still": "commits stalled",

@@ -28,6 +28,7 @@ PACKETS_PER_LOOK = 3
 _WITNESSES, _CANDIDATES = 4, 32
 _SURVEY_INTERVAL, _URGENT_SURVEY_INTERVAL = 60, 5  # s
 _REMIND = 30  # s after a VIP has arrived
+_SUSPECT = 2  # s without a witness after which other hosts are asked too
 
 
 class Segment:
@@ -100,7 +101,7 @@ class Segment:
         on_nic = netlink.addresses(self.nic)
         self._follow_vips([vip for vip in self.vips if vip in on_nic and ":" not in vip])
         sent = self._remind() or self._look_for_rival()
-        is_urgent = not self.witnesses or self.silent > 2
+        is_urgent = not self.witnesses or self.silent > _SUSPECT
         if self._node.now - self._surveyed_at >= (_URGENT_SURVEY_INTERVAL if is_urgent else _SURVEY_INTERVAL):
             self._survey(on_nic)
         # Never from a VIP: it may have moved by the time the question is sent.
@@ -126,7 +127,7 @@ class Segment:
         for vip, host in (self._reminders.popleft() for _ in range(count)):
             # The answer to the one before may have taken half a second.
             if vip in netlink.addresses(self.nic):
-                packets.neighbours(self.nic, [host], vip)
+                self._alive |= dict.fromkeys(packets.neighbours(self.nic, [host], vip), self._node.now)
         return count
 
     def _look_for_rival(self) -> int:
@@ -143,9 +144,12 @@ class Segment:
 
     def _ask_hosts(self, count: int, source: str) -> None:
         now = self._node.now
-        if not self._unasked and self.silent > 2:
+        if not self._unasked and self.silent > _SUSPECT:
             self._unasked.extend(self._candidates)
         asked = self.witnesses[:1]
+        if self._required and self.silent > _SUSPECT and count > len(asked):
+            # A neighbour's answer tells a lost gateway from a lost network, and a round of them all takes too long.
+            asked += sorted(self._alive.keys() - asked, key=self._alive.__getitem__)[-1:]
         asked += [self._unasked.popleft() for _ in range(min(count - len(asked), len(self._unasked)))]
         answers = packets.neighbours(self.nic, set(asked), source)
         alive = {

@@ -116,6 +116,7 @@ def lose_gateway(stage: Stage) -> None:
     """The gateway is gone for both nodes while the rack answers: the status names it, and nothing moves."""
     lab, gateway = stage.lab, "10.20.0.254"
     server, card = stage.server(stage.active), lab.vip["interface"]
+    outages = lab.runner("history")["history"]
     lab.ask(lab.array, f"ip address add {gateway}/24 dev {ARRAY_CARD}")
     # The monitor reads the routes at its start, and then once a minute.
     route = f"ip route {{}} default via {gateway} dev {card}; systemctl restart hadb-monitor"
@@ -127,6 +128,7 @@ def lose_gateway(stage: Stage) -> None:
         wait_status(stage, stage.active, f"^WARNING: .*{gateway} does not answer")
         stage.watch(2 * CALM)
         assert stage.server(stage.active) == server, "the server was restarted or moved"
+        assert lab.runner("history")["history"] == outages, "the history has an outage that never happened"
     finally:
         of_each(lab.nodes, lambda node: lab.ask(node, route.format("delete")))
 

@@ -83,6 +83,17 @@ def test_a_lost_gateway_is_reported_although_the_rack_answers(lan):
     assert lan.after(1) is None
 
 
+@pytest.mark.parametrize("rack", [RACK, RACK[:1]], ids=["all answer", "one answers"])
+@pytest.mark.parametrize("held_for", [5, 40], ids=["just after a move", "later"])
+def test_a_lost_gateway_is_at_no_time_taken_for_a_lost_network(lan, rack, held_for):
+    lan.answering = {GATEWAY, *rack}
+    lan.after(30)
+    lan.addresses = [OWN, *VIPS]
+    lan.after(held_for)
+    lan.answering.remove(GATEWAY)
+    assert {lan.after(1) for _ in range(100)} == {None, "gateway-lost"}
+
+
 def test_the_pillars_witnesses_take_the_gateways_place_and_one_of_them_is_enough(lan, node):
     node.witnesses = {"nova": RACK[-2:]}
     lan.restart()
