@@ -309,14 +309,15 @@ def _minions(master: Any) -> Collection[str]:
 def _all(master: Any, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
     """Return one line for each cluster, the worst first; all minions are asked at the same time."""
     minions = {minion: minion for ids in clusters for minion in sorted(ids)}
-    found = master["hadb_master.ask"]("pacemaker.headline", nodes=minions, quick=True)["found"]
+    answered = master["hadb_master.ask"]("pacemaker.headline", nodes=minions, quick=True)
+    found = answered["found"]
     lines = []
     for ids, label in clusters.items():
         # Of the node that knows most: one that is cut off takes the other for lost.
         told = sorted((found[minion] for minion in ids if minion in found), key=headline.badness)
-        lines.append(
-            (told[0] if told else "UNKNOWN: no minion answers", f"{label} ({', '.join(sorted(ids))})")
-        )
+        errors = {one: why for one, why in answered["failed"].items() if one in ids and not why["silent"]}
+        unknown = f"UNKNOWN: {remote.told(errors) or 'no minion answers'}"
+        lines.append((told[0] if told else unknown, f"{label} ({', '.join(sorted(ids))})"))
     lines.sort(key=lambda one: (-headline.badness(one[0]), one[1]))
     listed = {"clusters": [f"{name}: {line}" for line, name in lines]}
     code = headline.code(lines[0][0])

@@ -419,6 +419,18 @@ def test_a_master_without_pillar_lists_all_clusters_the_worst_first(master):
     }
 
 
+def test_the_list_of_clusters_does_not_take_a_minions_error_for_silence(master):
+    master.pillar, master.clusters = {}, {frozenset({"a1", "a2"}): "south"}
+    master.nodes.accepted = {"a1", "a2"}
+    master.nodes.answers["pacemaker_headline"] = {
+        "a1": {"ret": "'pacemaker.headline' is not available.", "retcode": 254},
+        "a2": SILENT,
+    }
+    (line,) = master.runner.status()["clusters"]
+    assert line.startswith("south (a1, a2): UNKNOWN: a1: it has no function pacemaker.headline: ")
+    assert "`salt-run hadb.check` syncs them" in line
+
+
 def test_a_cluster_that_is_named_is_built_and_only_its_minions_are_shown(master, capsys):
     others = ("salt/job/2/new", {**NEW[1], "minions": ["b1"]})
     master.events = [others, NEW, end({"data": {"salt_master": states(first=True)}})]
