@@ -7,6 +7,7 @@ from pathlib import Path
 from string import Template
 
 from hadblab import ssh
+from hadblab.errors import LabError
 from scenario.at_once import of_each
 from scenario.lab import Lab
 from scenario.stage import WHOLE_SECONDS
@@ -69,7 +70,7 @@ def build(lab: Lab, kind: str) -> None:
 def _online(lab: Lab, node: str) -> list[str]:
     try:
         return [member.name for member in lab.status(node).members.values() if member.online]
-    except ValueError:
+    except (LabError, ValueError):
         return []
 
 
