@@ -92,7 +92,9 @@ def test_the_wheel_has_its_metadata(wheel: Path) -> None:
     folder = f"hadb_formula-{VERSION}.dist-info"
     with zipfile.ZipFile(wheel) as archive:
         metadata = archive.read(f"{folder}/METADATA").decode()
-        assert archive.read(f"{folder}/licenses/LICENSE") == (ROOT / "LICENSE").read_bytes()
+        # The build sees Salt's setuptools, and an old one has no folder for licenses.
+        (terms,) = {f"{folder}/LICENSE", f"{folder}/licenses/LICENSE"}.intersection(archive.namelist())
+        assert archive.read(terms) == (ROOT / "LICENSE").read_bytes()
     oldest_salt = yaml.safe_load((ROOT / "FORMULA").read_text())["minimum_version"]
     assert message_from_string(metadata).get_all("Requires-Dist") == [f"salt>={oldest_salt}"]
     assert metadata.endswith((ROOT / "README.md").read_text(encoding="utf-8"))
