@@ -84,7 +84,7 @@ def _counts() -> Iterator[tuple[str, str]]:
     yield (
         "`make faults`",
         f"{passed} of {len(latest)} scenarios passed their last run, with {writes:,} acknowledged writes, "
-        f"on {_versions(latest)}. Violations in all runs: {violations}.",
+        f"on {_versions(one['commit'] for one in latest)}. Violations in all runs: {violations}.",
     )
     named = sum(one["named"] for one in causes)
     yield "`hadb.why` after a scenario", f"{named} of {len(causes)} causes were identified."
@@ -96,15 +96,18 @@ def _counts() -> Iterator[tuple[str, str]]:
 def _chaos(records: Sequence[chaos_record.Record]) -> str:
     """Return the last run, with its bound, and the violations of all."""
     last = records[-1]
+    bound = (
+        f"With 95 % confidence, at most {100 * last.bound:.3g} % of such steps fail. " if last.bound else ""
+    )
     return (
-        f"{last.number_of(PASS)} of {last.count} steps passed their last run, with seed {last.seed}. "
-        f"Failure rate: {chaos_record.failure_rate([last])}. "
+        f"{last.number_of(PASS)} of {len(last.outcomes)} steps passed their last run, with seed {last.seed}, "
+        f"on {_versions(last.commits)}. {bound}"
         f"Violations in all runs: {sum(one.failures for one in records)}."
     )
 
 
-def _versions(runs: Iterable[dict[str, Any]]) -> str:
-    count = len({one["commit"] for one in runs})
+def _versions(commits: Iterable[str]) -> str:
+    count = len(set(commits))
     return "one version of the code" if count == 1 else f"{count} versions of the code"
 
 

@@ -73,6 +73,16 @@ class Record:
         """How many steps failed, also those that passed when they were played again."""
         return self.number_of(FAIL) + len(self.replayed)
 
+    @property
+    def commits(self) -> set[str]:
+        """The versions of the code that steps were played on."""
+        return {one.commit for one in (*self.outcomes, *self.replayed)}
+
+    @property
+    def bound(self) -> float | None:
+        """The upper bound of the failure rate; None unless there are verdicts, all of one version of the code."""
+        return upper_bound(self.failures, self.number_of(PASS) + self.failures) if len(self.commits) == 1 else None
+
     def number_of(self, verdict: str) -> int:
         """Return how many steps ended so."""
         return sum(outcome.verdict == verdict for outcome in self.outcomes)
@@ -111,7 +121,7 @@ def progress(found: Outcome, count: int, left: float) -> str:
 
 def failure_rate(records: Sequence[Record]) -> str:
     """Return the upper bound of the failure rate in words, or why there is none."""
-    versions = len({one.commit for record in records for one in (*record.outcomes, *record.replayed)})
+    versions = len({commit for record in records for commit in record.commits})
     passed, failures = sum(record.number_of(PASS) for record in records), sum(record.failures for record in records)
     return _rate(failures, passed + failures) if versions < 2 else f"no bound over {versions} versions of the code"
 

@@ -156,6 +156,15 @@ def test_a_violation_counts_though_its_step_passes_after_a_fix(tmp_path: Path) -
     assert violations([resumed], record(), 1) == resumed.replayed
 
 
+def test_a_run_has_a_bound_only_for_verdicts_on_one_version() -> None:
+    passed = [done(number, commit="a") for number in range(1, 101)]
+    assert record(*passed).bound == 0.03
+    assert record(*passed, done(101, UNKNOWN, commit="a")).bound == 0.03
+    assert record(*passed, done(101, FAIL, commit="a")).bound > 0.04
+    assert record(*passed, done(101, commit="b")).bound is None
+    assert record().bound is None
+
+
 def test_no_verdict_no_rate_and_full_coverage_misses_nothing() -> None:
     assert "no rate of failures without a verdict; 0 passed, 0 failed, 0 unknown" in summary([record()])[-1]
     assert len(summary([record(replace(done(1), cases=list(CASES)))])) == 1
