@@ -197,6 +197,13 @@ class Lab:
         """Return the cluster as one node sees it. Raises LabError or ValueError when that cannot be had."""
         return parse(self.ask(node, "crm_mon --one-shot --output-as=xml --fence-history=3", options=_IMPATIENT).stdout)
 
+    def view(self, node: str) -> Status | None:
+        """Return the cluster as one node sees it, or None while that node cannot say."""
+        try:
+            return self.status(node)
+        except (LabError, ValueError):
+            return None
+
     def epoch(self, node: str = "") -> int:
         """Return how often the cluster's configuration was changed, as one node has it, by default the first one.
 

@@ -204,7 +204,7 @@ def _judge_cluster(stage: Stage, scenario: Scenario, powers: list[Power]) -> lis
 
 def _status(stage: Stage) -> Status:
     """Return the cluster as the first node that can tell sees it. Raises AssertionError when none can."""
-    views = [view for node in stage.lab.nodes if (view := stage.view(node))]
+    views = [view for node in stage.lab.nodes if (view := stage.lab.view(node))]
     assert views, "I5: no node tells what has become of the cluster"
     return joined(views)
 

@@ -68,7 +68,7 @@ class Stage:
     def wait_fenced(self, node: str, seconds: float = _FENCED_SECONDS) -> None:
         """Wait until the other node knows that this one was fenced since the scenario began."""
         def known() -> bool:
-            view = self.view(self.lab.peer(node))
+            view = self.lab.view(self.lab.peer(node))
             new = [event for event in view.fencing if event not in self.before.fencing] if view else []
             return any(event.target == node and event.status == "success" for event in new)
 
@@ -103,7 +103,7 @@ class Stage:
     def wait_refused(self, resource: str, nodes: Collection[str], seconds: float = TAKEOVER_SECONDS) -> list[str]:
         """Wait until a resource could not be started on these nodes, as the passive one sees it, and return the reasons."""
         def refused() -> dict[str, str]:
-            view = self.view(self.passive)
+            view = self.lab.view(self.passive)
             failures = view.failures if view else ()
             return {one.node: one.reason for one in failures if (one.resource, one.task) == (resource, "start")}
 
@@ -151,19 +151,12 @@ class Stage:
 
     def failed(self, resource: str, node: str, asked: str = "") -> bool:
         """Return whether the cluster remembers a failed action of a resource on a node; ``asked`` is by default the other one."""
-        view = self.view(asked or self.lab.peer(node))
+        view = self.lab.view(asked or self.lab.peer(node))
         return bool(view) and any((one.resource, one.node) == (resource, node) for one in view.failures)
-
-    def view(self, node: str) -> Status | None:
-        """Return the cluster as one node sees it, or None while that node cannot say."""
-        try:
-            return self.lab.status(node)
-        except (LabError, ValueError):
-            return None
 
     def home(self, node: str) -> str | None:
         """Return where the database runs, as one node sees it."""
-        view = self.view(node)
+        view = self.lab.view(node)
         return view.home("db-server") if view else None
 
 

@@ -7,7 +7,6 @@ from pathlib import Path
 from string import Template
 
 from hadblab import ssh
-from hadblab.errors import LabError
 from scenario.at_once import of_each
 from scenario.lab import Lab
 from scenario.stage import WHOLE_SECONDS
@@ -68,10 +67,8 @@ def build(lab: Lab, kind: str) -> None:
 
 
 def _online(lab: Lab, node: str) -> list[str]:
-    try:
-        return [member.name for member in lab.status(node).members.values() if member.online]
-    except (LabError, ValueError):
-        return []
+    view = lab.view(node)
+    return [member.name for member in view.members.values() if member.online] if view else []
 
 
 def _filled(name: str, **values: str) -> str:

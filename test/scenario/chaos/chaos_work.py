@@ -87,7 +87,7 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
 
 def _joined(stage: Stage, node: str) -> bool:
     """Return whether a node sees both in the cluster; one may be on standby."""
-    view = stage.view(node)
+    view = stage.lab.view(node)
     return bool(view) and all(member.online for member in view.members.values())
 
 

@@ -158,7 +158,7 @@ def _configuration(stage: Stage, node: str) -> str:
 
 def _online(stage: Stage, node: str) -> bool:
     """Return whether a node sees all nodes online."""
-    view = stage.view(node)
+    view = stage.lab.view(node)
     return bool(view) and all(member.online for member in view.members.values())
 
 
@@ -174,7 +174,7 @@ def _maintenance(stage: Stage) -> Iterator[None]:
     """Hold the cluster in maintenance mode, as an operator does, for as long as the block takes."""
     stage.lab.ask(stage.active, "crm_attribute --name maintenance-mode --update true")
     try:
-        until(lambda: (view := stage.view(stage.active)) and not view.resources["db-server"].managed, SEEN_SECONDS,
+        until(lambda: (view := stage.lab.view(stage.active)) and not view.resources["db-server"].managed, SEEN_SECONDS,
               "the cluster does not go into maintenance mode", POLL)  # fmt: skip
         yield
     finally:

@@ -76,7 +76,7 @@ def confirm_by_hand(stage: Stage) -> None:
     lab.ask(stage.passive, confirm)
     stage.wait_home(stage.passive)
     # What was under way when the human spoke must not meet a BMC that answers again, and a node that has returned.
-    until(lambda: (view := stage.view(stage.passive)) and all(one.status != "pending" for one in view.fencing), SEEN_SECONDS,
+    until(lambda: (view := stage.lab.view(stage.passive)) and all(one.status != "pending" for one in view.fencing), SEEN_SECONDS,
           "fencing goes on after the confirmation", POLL)  # fmt: skip
     lab.verb("heal", "bmc", stage.active)
     # Its monitor may have met the silent BMC.
@@ -95,7 +95,7 @@ def start_without_the_other(stage: Stage) -> None:
         lab.verb("cut", cable)
     switch_on(lab)
     for node in lab.nodes:
-        until(lambda node=node: (view := stage.view(node)) and view.dc == node and not view.quorum, COLD_START,
+        until(lambda node=node: (view := stage.lab.view(node)) and view.dc == node and not view.quorum, COLD_START,
               f"{node} does not wait for its peer", POLL)  # fmt: skip
     began = time.monotonic()
     lab.ask(alone, "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1")
@@ -184,7 +184,7 @@ def bmc_is_back(stage: Stage) -> None:
     lab.verb("heal", "bmc", stage.active)
 
     def runs() -> bool:
-        view = stage.view(node)
+        view = stage.lab.view(node)
         if view and view.home(device) == node and all(failure.resource != device for failure in view.failures):
             return True
         forget(lab, node, device)
@@ -204,7 +204,7 @@ def _fences_first(stage: Stage, node: str, since: float) -> bool:
 
 def _stay_blocked(stage: Stage) -> None:
     """Make sure that the passive node misses the active one, cannot fence it, and does not take over."""
-    until(lambda: (view := stage.view(stage.passive)) and "unclean" in view.members[stage.active].trouble, SEEN_SECONDS,
+    until(lambda: (view := stage.lab.view(stage.passive)) and "unclean" in view.members[stage.active].trouble, SEEN_SECONDS,
           "the loss of the node is not noticed", POLL)  # fmt: skip
     end = time.monotonic() + _BLOCKED
     while time.monotonic() < end:

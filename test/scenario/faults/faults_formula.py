@@ -98,7 +98,7 @@ def lose_power_after_a_run(stage: Stage) -> None:
     assert not failed(states) and changed(states), states
     lab.verb("power", node, "off")
     stage.wait_fenced(node)
-    until(lambda: stage.view(node), COLD_START, "the node does not come back", POLL)
+    until(lambda: stage.lab.view(node), COLD_START, "the node does not come back", POLL)
     assert lab.ask(node, f"sha256sum {_AGENTS}/*", check=False).stdout == before, "the files are lost, or empty"
 
 

@@ -125,7 +125,7 @@ def return_alone(stage: Stage) -> None:
     for node in (stage.active, stage.passive):
         lab.verb("power", node, "off")
     lab.verb("power", stage.passive, "on")
-    until(lambda: stage.view(stage.passive), COLD_START, "the node does not come back", POLL)
+    until(lambda: stage.lab.view(stage.passive), COLD_START, "the node does not come back", POLL)
     end = time.monotonic() + _ALONE
     while time.monotonic() < end:
         assert not stage.server_runs(stage.passive), "it started alone"
@@ -153,7 +153,7 @@ def reboot(stage: Stage, part: str) -> None:
     stage.lab.ask(node, "systemctl reboot", check=False)
     stage.wait_home(home)
     stage.lab.wait_reboot(node)
-    until(lambda: stage.view(node), COLD_START, f"{node} does not come back", POLL)
+    until(lambda: stage.lab.view(node), COLD_START, f"{node} does not come back", POLL)
     assert stage.lab.ask(node, BOOT).stdout != boot, f"{node} was not rebooted"
     wait_whole(stage.lab)
     assert stage.home(home) == home, "the database went back"
@@ -163,7 +163,7 @@ def come_back(stage: Stage) -> None:
     """A fenced node comes back: it is not fenced again, and the database does not go back to it."""
     stage.lab.verb("power", stage.active, "off")
     stage.wait_home(stage.passive)
-    until(lambda: stage.view(stage.active), COLD_START, "the node does not come back", POLL)
+    until(lambda: stage.lab.view(stage.active), COLD_START, "the node does not come back", POLL)
     until(lambda: stage.home(stage.active), SEEN_SECONDS, "the node does not join", POLL)
     stage.watch(CALM)
     assert stage.home(stage.passive) == stage.passive, "the database went back"

@@ -42,7 +42,7 @@ def _not_fenced(stage: Stage) -> None:
     """The other one cannot fence the lost node, and knows it."""
 
     def failed() -> bool:
-        view = stage.view(stage.passive)
+        view = stage.lab.view(stage.passive)
         return bool(view) and any(
             one.target == stage.active and one.status == "failed" for one in view.fencing
         )

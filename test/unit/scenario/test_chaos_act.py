@@ -36,6 +36,7 @@ class Lab:
         self.powers: dict[str, str] = dict.fromkeys((*self.nodes, self.array), "on")
         self.log: list[dict[str, Any]] = []
         self.processes: list[SimpleNamespace] = []
+        self.joined = False
 
     def verb(self, *words: str, **_how: object) -> None:
         self.done.append(" ".join(words))
@@ -88,6 +89,12 @@ class Lab:
     def power(self, node: str) -> str:
         return self.powers[node]
 
+    def view(self, _node: str) -> Status:
+        # One of them is on standby: that is whole enough.
+        members = {"db1": Member("db1", True, ()), "db2": Member("db2", self.joined, ("standby",))}
+        self.joined = True
+        return Status(True, "db1", members, {}, (), ())
+
     def peer(self, node: str) -> str:
         return next(other for other in self.nodes if other != node)
 
@@ -102,7 +109,6 @@ class Stage:
         self.lab = Lab()
         self.active, self.passive = self.lab.nodes
         self.waited: list[str] = []
-        self.joined = False
         self.samples: list[tuple[float, Sample]] = []
         log = (directory or Path("build")) / "client.jsonl"
         self.writer = SimpleNamespace(log=log, wait_writing=lambda since, seconds: self.waited.append(f"served in {seconds:g}"))
@@ -118,12 +124,6 @@ class Stage:
 
     def placed(self) -> bool:
         return False
-
-    def view(self, _node: str) -> Status:
-        # One of them is on standby: that is whole enough.
-        members = {"db1": Member("db1", True, ()), "db2": Member("db2", self.joined, ("standby",))}
-        self.joined = True
-        return Status(True, "db1", members, {}, (), ())
 
     def watch(self, seconds: float) -> None:
         self.waited.append(f"watched {seconds:g}")

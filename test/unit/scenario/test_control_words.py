@@ -124,14 +124,14 @@ def said_by(act: Callable[[Any], None], stage: Any) -> list[str]:
 
 def both_off(monkeypatch: pytest.MonkeyPatch, *, started: bool) -> list[str]:
     monkeypatch.setattr(faults_node, "_ALONE", 1.0 if started else 0.0)
-    lab = SimpleNamespace(verb=lambda *_w: None, ask=lambda *_w, **_h: SimpleNamespace(stdout=QUORUM.read_text()))
-    stage = SimpleNamespace(lab=lab, active="db1", passive="db2", view=lambda _n: True, server_runs=lambda _n: started)
+    lab = SimpleNamespace(verb=lambda *_w: None, view=lambda _n: True, ask=lambda *_w, **_h: SimpleNamespace(stdout=QUORUM.read_text()))
+    stage = SimpleNamespace(lab=lab, active="db1", passive="db2", server_runs=lambda _n: started)
     return said_by(faults_node.return_alone, stage)
 
 
 def went_back() -> list[str]:
-    lab = SimpleNamespace(verb=lambda *_w: None)
-    stage = SimpleNamespace(lab=lab, active="db1", passive="db2", view=lambda _n: True, home=lambda _n: "db1",
+    lab = SimpleNamespace(verb=lambda *_w: None, view=lambda _n: True)
+    stage = SimpleNamespace(lab=lab, active="db1", passive="db2", home=lambda _n: "db1",
                             wait_home=lambda _n: None, watch=lambda _s: None)  # fmt: skip
     return said_by(faults_node.come_back, stage)
 

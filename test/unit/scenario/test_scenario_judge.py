@@ -34,9 +34,11 @@ def stage(*, answers: bool, sees: tuple[str, ...]) -> Any:
 
     fencing = (Fencing("db1", "success", "2026-11-22 18:00:00Z"),)
     after = Status(quorum=True, dc="db2", members={}, resources={}, failures=(), fencing=fencing)
+    lab = Lab()
+    lab.view = lambda node: after if node in sees else None
     return SimpleNamespace(
-        lab=Lab(), writer=SimpleNamespace(read=lambda: LOG, read_back=read_back), before=SimpleNamespace(fencing=()),
-        named=lambda parts: [{"active": "db1", "passive": "db2"}[part] for part in parts], view=lambda node: after if node in sees else None,
+        lab=lab, writer=SimpleNamespace(read=lambda: LOG, read_back=read_back), before=SimpleNamespace(fencing=()),
+        named=lambda parts: [{"active": "db1", "passive": "db2"}[part] for part in parts],
     )  # fmt: skip
 
 
