@@ -23,9 +23,9 @@ LOST_PATH = 30.0
 POLL = 0.5
 PIDS = "$(pidof mariadbd mysqld)"
 # The server's SLEEP() lasts until a time of day: after the clock was put back, the pooled clients' queries would take that much
-# longer. This ends them and no others, where a server answers.
-WAKE = """timeout 5 mariadb --skip-column-names --execute "SELECT CONCAT('KILL QUERY ', id, ';')
-    FROM information_schema.processlist WHERE state = 'User sleep'" | timeout 5 mariadb --force || true"""
+# longer. This ends them and no others, where a server runs. With a timeout of its own, a busy node would leave them asleep unnoticed.
+WAKE = """mariadb --skip-ssl --skip-column-names --execute "SELECT CONCAT('KILL QUERY ', id, ';')
+    FROM information_schema.processlist WHERE state = 'User sleep'" | mariadb --skip-ssl --force || true"""
 # The fencing devices, each named after its target.
 DEVICES = ("fence-db1", "fence-db2")
 # All: what was under way when Pacemaker's own daemons died may count as failed, whosever it was.
