@@ -35,7 +35,8 @@ _COMMANDS = {
     "links.txt": "ip -d addr; corosync-cfgtool -s; corosync-quorumtool -s",
     "database.log": "tail -n 500 /var/log/mysql/error.log",
     "system.txt": "uptime; free -m; df -h; systemctl --no-pager --failed; ps -eo pid,ppid,stat,lstart,wchan:20,args;"
-                  " for file in /run/hadb/agents/* /run/hadb/fence*; do echo \"$file: $(head -c 500 \"$file\")\"; done",
+                  " for file in $(grep -sL 'PRIVATE KEY' /run/hadb/agents/* /run/hadb/fence*);"
+                  " do echo \"$file: $(head -c 500 \"$file\")\"; done",
     "storage.txt": "multipath -ll; cat /proc/mounts; lvs --foreign -a -o+devices; dmesg | tail -100",
 }  # fmt: skip
 _ARRAY_COMMANDS = {
