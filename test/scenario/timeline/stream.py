@@ -11,9 +11,10 @@ from contextlib import suppress
 from hadblab import ssh
 from hadblab.rundir import RunDir
 
-# A connection of its own that notices within seconds that its node froze or lost its power.
-_SSH = ["-o", "ControlPath=none", "-o", "ControlMaster=no", "-o", "ConnectTimeout=2", "-o", "ServerAliveInterval=1",
-        "-o", "ServerAliveCountMax=3"]  # fmt: skip
+# A connection of its own that notices within seconds that its node froze or lost its power. Both limits also apply to
+# the login, which is slow on a node that is rejoining; a boot takes longer than either.
+_SSH = ["-o", "ControlPath=none", "-o", "ControlMaster=no", "-o", "ConnectTimeout=8", "-o", "ServerAliveInterval=1",
+        "-o", "ServerAliveCountMax=8"]  # fmt: skip
 _RETRY_SECONDS = 0.25
 
 
