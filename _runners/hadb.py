@@ -1,4 +1,4 @@
-"""The operator's commands on the master: build with live progress, look, verify.
+"""The operator's commands on the master.
 
 .. code-block:: bash
 
@@ -6,7 +6,7 @@
     salt-run hadb.status            # what runs where, and what is held or wrong
     salt-run hadb.verify            # all checks, read-only
 
-Each takes the name of a cluster as its first argument where the master looks after several.
+If the master manages several clusters, select one with ``cluster=NAME``.
 """
 
 import datetime
@@ -44,16 +44,14 @@ _told = hadb_salt.told(lambda: __context__)
 
 def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, Any]:
     """
-    Run ``hadb.orch`` and print each phase, node and result as it happens, with the time passed.
 
     test
         Dry run.
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
-    The exit code is the orchestration's: 0 when every phase and check succeeded. Interrupting it
-    (Ctrl-C) stops the watching; the step under way on the nodes runs to its end, and the next run
-    goes on from there.
+    The exit code is 0 if every phase and check succeeded. After Ctrl-C the nodes finish their current step,
+    and the next run resumes from there.
 
     CLI Example:
 
@@ -90,11 +88,10 @@ def _deploy(test: bool = False, cluster: str | None = None) -> dict[str, Any]:
 
 @_told
 def watch(cluster: str | None = None) -> dict[str, Any]:
-    """
-    Print what hadb does on the nodes as it happens, until interrupted; for a second terminal.
+    """Print what hadb does on the nodes until you interrupt it. Use it in a second terminal.
 
     cluster
-        Only this one: one of its minions, or its ``cluster_name``.
+        Show only this cluster: its ``cluster_name``, or one of its minions.
 
     CLI Example:
 
@@ -110,17 +107,17 @@ def watch(cluster: str | None = None) -> dict[str, Any]:
 
 @_told
 def status(cluster: str | None = None) -> dict[str, Any]:
-    """
-    Return what runs where, what the cluster waits for, what failed, what operators hold, and where the fence devices run.
+    """Show where the database and the fence devices run, with failures, holds and pending actions.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``. On a master without an hadb
-        pillar of its own nothing means all: one line for each, the worst first.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions. A master
+        without its own hadb pillar lists all clusters by default, the worst first.
 
-    ``cluster``, the first line, says whether the database runs and whether the other node can take over: ``OK``, ``WARNING``,
-    ``DOWN`` or ``UNKNOWN``, and what is due. The exit code is 0, 1, 2 or 3 for these words, as Nagios reads it. ``hadb-status`` on
-    a node says the same line without the master. ``waits_for`` says why the cluster is not whole, root causes first, each with
-    what can be done about it.
+    The first line, ``cluster``, reports whether the database runs and whether the other node can take over.
+    It begins with ``OK``, ``WARNING``, ``DOWN`` or ``UNKNOWN``, and the exit code is 0, 1, 2 or 3, as for
+    Nagios. ``hadb-status`` on a node prints the same line without the master.
+
+    ``waits_for`` lists why the cluster is not healthy, root causes first, each with its fix.
 
     CLI Example:
 
@@ -184,13 +181,13 @@ def status(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def verify(cluster: str | None = None) -> dict[str, Any]:
     """
-    Run all checks, read-only. When one fails, the findings are returned and the exit code is 1.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
-    The check ``takeover`` says whether the other node would run the database if the active one were lost now. A standby, and
-    what does not prevent a failover, stand under ``warnings``, which leave the exit code alone.
+    The check ``takeover`` shows whether the other node would run the database if the active one were lost.
+    ``warnings`` lists a node in standby, and problems that do not prevent a failover. Warnings do not change
+    the exit code.
 
     CLI Example:
 
@@ -228,14 +225,13 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def check(cluster: str | None = None) -> dict[str, Any]:
     """
-    Run the preflight checks of the pillar, nodes, LUNs and BMCs, without changing the nodes.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
-    Minions get hadb's modules and their present pillar first, where they have older ones. What of the pillar is allowed
-    but cannot be meant, such as an account without rights, stands under ``warnings``. Blank nodes cannot ask BMCs: that stands
-    under ``not known yet``.
+    Minions with outdated modules or an outdated pillar are refreshed first. ``warnings`` lists settings that
+    are valid but probably mistakes, such as an account without grants. Blank nodes cannot query the BMCs, so
+    those checks appear under ``not known yet``.
 
     CLI Example:
 

@@ -25,20 +25,19 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool = False) -> Any:
     """
-    Adopt a cluster that was built by hand, while its database runs.
 
     first, second
         The nodes' minion ids.
     to
-        A file for the pillar, ``/srv/pillar/hadb.sls``, which must not be there yet; default: print it.
+        Write the pillar to this new file, such as ``/srv/pillar/hadb.sls``. Default: print it.
     yes
-        Do it. Without this only what would be done is told.
+        Adopt the cluster. Without it, hadb only shows the plan.
     test
-        Dry run, also with ``yes`` or ``to``.
+        Dry run, even with ``yes`` or ``to``.
 
-    The first call writes the pair's pillar, as ``hadb.discover`` does for blank nodes. When that is in place, the next one lists all
-    that the old pair has as ``kept``, ``changed`` or ``refused``, and with ``yes=True`` the pair is hadb's: `hadb.orch.adopt`, then `hadb.orch`. Interrupted, it can be
-    called again.
+    The first call writes the cluster's pillar, as ``hadb.discover`` does for blank nodes. Once that pillar is
+    in place, the next call lists each part of the cluster as ``kept``, ``changed`` or ``refused``. With
+    ``yes=True`` it runs ``hadb.orch.adopt``, then ``hadb.orch``. If it is interrupted, run it again.
 
     CLI Example:
 

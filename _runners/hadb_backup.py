@@ -23,15 +23,14 @@ _told = hadb_salt.told(lambda: __context__)
 @_told
 def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
-    Back up the running database, and list the backups and the times that a restore can reach.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     test
-        Only list.
+        Only list the backups.
 
-    Clients work on meanwhile. A server is started from the copy and checks its tables before it counts. Every
-    night the nodes do the same by themselves, at ``hadb:backup:at``.
+    Clients keep working during the backup. It is listed only after a server has started from it and checked
+    its tables. The cluster also makes one every night, at ``hadb:backup:at``.
 
     CLI Example:
 
@@ -83,28 +82,28 @@ def restore(
     until: str | None = None,
     undo: bool = False,
 ) -> dict[str, Any]:
-    """
-    Restore the cluster's database from a backup, up to any moment, or some of its databases.
+    """Restore all or some databases from a backup, to any point in time.
 
     name
-        Which backup; default: the newest of this database's history. ``hadb.backup test=True`` lists them.
+        The backup. Default: the newest in this database's history. ``hadb.backup test=True`` lists them.
     database
-        Only these, ``glance`` or ``nova,nova_api,nova_cell0``; default: everything, accounts included.
+        Restore only these, such as ``glance`` or ``nova,nova_api,nova_cell0``. Default: everything, including
+        accounts.
     replace
-        Also where there are tables already. They are kept, and the answer says where.
+        Replace existing tables. hadb keeps the old data and reports where it is.
     test
-        Dry run: verify backup and binlogs, and say what would be done.
+        Dry run: verify the backup and the binlogs, and show the plan.
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     until
-        Point-in-time recovery: the database as clients saw it at ``'2026-12-20 14:05:00'``, in the master's
-        zone, or with ``now`` after the last commit. Also a time as ``mariadb-binlog`` prints it on the node,
-        ``'261220 14:05:00'``, or the GTID of the last commit to keep, ``0-1-4711``.
+        The point in time, such as ``'2026-12-20 14:05:00'`` in the master's time zone. ``now`` includes the
+        last commit. You can also give a time as ``mariadb-binlog`` prints it on the node
+        (``'261220 14:05:00'``), or the GTID of the last commit to keep (``0-1-4711``).
     undo
-        Instead bring back the data that the last whole restore has put aside; with ``name``, the databases in that
-        dump, which their restore has named.
+        Bring back the data that the last whole restore replaced. To undo the restore of single databases, set
+        ``name`` to the dump that it reported.
 
-    The whole database is copied and tried first; the downtime is one stop and one start of the server.
+    A whole restore is prepared and tested first, so the downtime is one restart of the server.
 
     CLI Example:
 
@@ -170,18 +169,17 @@ def copy(
     test: bool = False,
     cluster: str | None = None,
 ) -> dict[str, Any]:
-    """
-    Start a read-only copy of the database as it was at any moment, beside the live one and without network.
+    """Start a read-only copy of any earlier state beside the live database, without network access.
 
     name, until, test, cluster
         As for ``hadb.restore``.
     node
-        Where; default: the node that has the volume.
+        The node that runs the copy. Default: the one that has the volume.
     remove
-        Instead remove the copies on both nodes.
+        Remove the copies on both nodes.
 
-    It is for fetching rows, and for rehearsing a restore. It is refused where the live server would miss its
-    memory or its disk space, holds up no failover, and ends after a day.
+    Use a copy to recover rows or to rehearse a restore. hadb refuses if the live server would run short of
+    memory or disk space. A copy does not delay a failover, and stops after a day.
 
     CLI Example:
 
@@ -220,18 +218,17 @@ def offsite(
     fetch: bool = False, snapshot: str = "", test: bool = False, cluster: str | None = None
 ) -> dict[str, Any]:
     """
-    Copy the backups to the restic repository of ``hadb:backup:offsite``, or fetch them from there.
 
     fetch
-        Add to the backup directory what the repository has and it lacks. ``hadb.restore`` goes on from there.
+        Fetch the files that the backup directory lacks, so that ``hadb.restore`` can use them.
     snapshot
-        With ``fetch``, which one; default: the newest.
+        The snapshot to fetch. Default: the newest.
     test
-        Only list the snapshots; with ``fetch``, say which one would be fetched.
+        Only list the snapshots. With ``fetch``, show which one would be fetched.
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
-    The active node makes such a copy by itself, at ``hadb:backup:offsite:every``.
+    The active node also makes this copy on the schedule ``hadb:backup:offsite:every``.
 
     CLI Example:
 

@@ -21,18 +21,19 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     """
-    Write the pillar of a site from what its two nodes have: addresses, cables, shared LUNs, BMCs.
 
     first, second
         The nodes' minion ids.
     to
-        A file for the pillar, ``/srv/pillar/hadb.sls``, which must not be there yet; default: print it.
+        Write the pillar to this new file, such as ``/srv/pillar/hadb.sls``. Default: print it.
     test
-        Print the pillar, also with ``to``.
+        Print the pillar, even with ``to``.
 
-    Where a database lives in a cluster that somebody built by hand, the pillar is that one's; ``hadb.adopt`` takes it over.
-    What only a human knows is marked with TODO. For ten seconds the nodes call down their cables to find out which end at each
-    other; interfaces that are off are switched on meanwhile. Nothing else is changed, and no pillar is needed.
+    hadb marks the values that it cannot discover with TODO. If the nodes already run a hand-built cluster,
+    the pillar describes that cluster, for ``hadb.adopt``.
+
+    The nodes probe for direct cables for ten seconds, and bring up inactive interfaces for that time. Nothing
+    else changes, and no pillar is needed.
 
     CLI Example:
 

@@ -24,20 +24,20 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
-    Fence each node by its BMC, as a real failure would, and report the downtime.
 
     yes
-        Do it. Without it only what would happen is told.
+        Run the drill. Without it, hadb only shows the plan.
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     test
-        Dry run, also with ``yes``.
+        Dry run, even with ``yes``.
 
-    First the node without the database, which costs clients nothing; then, when that one is back and could take over, the other one.
-    The database stays where it went. Refuses before anything happens when the other node could not take over now. Interrupted, it
-    leaves a cluster that looks after itself. ``warnings`` names a BMC that is too slow for ``hadb:fencing:delay``.
+    hadb fences the passive node first, which clients do not notice. When that node can take over again, hadb
+    fences the active one. The database does not move back. With SBD, each node is also reset by its watchdog
+    while it is passive.
 
-    With SBD each node is also reset by its watchdog while it is passive, which costs clients nothing.
+    hadb refuses to begin if the passive node cannot take over. If you interrupt the drill, the cluster
+    recovers by itself. ``warnings`` reports a BMC that is too slow for ``hadb:fencing:delay``.
 
     CLI Example:
 

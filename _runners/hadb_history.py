@@ -25,14 +25,13 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
     """
-    Return every outage and every fencing with its cause, oldest first.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     days
         How far to look back.
 
-    From the journals of both nodes, also for what nobody watched. Of a node that does not answer only the other one's is read.
+    The history comes from both nodes' journals. If one node does not answer, hadb reads only the other's.
 
     CLI Example:
 
@@ -53,20 +52,19 @@ def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
 
 @hadb_salt.told(lambda: __context__)
 def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: str = "") -> dict[str, Any]:
-    """
-    Return the cause of what happened last, with both nodes' journal lines on one clock.
+    """Explain the last event, with both nodes' journal lines on one clock.
 
     number
-        Which one of ``hadb.history`` instead: 1 for its last line, 2 for the one before.
+        Explain this entry of ``hadb.history``: 1 is the last, 2 the one before it.
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     days
         How far to look back.
     picture
-        Also draw it, into this file on the master: ``/tmp/outage.svg``, for any browser.
+        Also draw the timeline as an SVG file on the master, such as ``/tmp/outage.svg``.
 
-    Without a number also what cost no outage: a cable, a path to the array, a daemon that was started again. Where several causes
-    look alike from the other node, the line names them all.
+    Without a number, the event may be one that caused no outage, such as a lost cable, a lost storage path or
+    a restarted daemon. If the other node cannot tell several causes apart, hadb lists them all.
 
     CLI Example:
 

@@ -28,22 +28,23 @@ def switchover(
     major: bool = False,
 ) -> dict[str, Any]:
     """
-    Move the database to the other node, and report the downtime.
 
     to
-        The node that is to have it; default: the one that does not.
+        The target node. Default: the passive one.
     force
-        Move it also where that node could not run it, as far as hadb knows, or a long transaction runs.
+        Move even if the target is not ready, or a long transaction is running.
     test
-        Only say what would be done.
+        Dry run.
     cluster
-        Which one, where the master looks after several and no node was named: its ``cluster_name``, or one of its minions.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions. Not needed
+        if you name a node.
     major
-        Consent to a move to a later series of the database server, from which there is no way back. A backup is made
-        first where the pillar has backups, and ``mariadb-upgrade`` runs at the end.
+        Allow a newer server series, which cannot be undone. hadb makes a backup first, if backups are on, and
+        runs ``mariadb-upgrade`` at the end.
 
-    Refuses before anything stops when the node could not run the database, a long transaction would have to be rolled back,
-    or ``hadb.orch`` is under way. Dirty pages are flushed while clients still work. No ban and no preference is left behind. The exit code is 1 when the database is not there afterwards.
+    hadb refuses to begin if the target cannot run the database, a long transaction would be rolled back, or
+    ``hadb.orch`` is running. It flushes dirty pages while clients still work, and leaves no ban or preference
+    behind. The exit code is 1 if the database is not on the target afterwards.
 
     CLI Example:
 
@@ -79,22 +80,23 @@ def maintain(
     major: bool = False,
 ) -> dict[str, Any]:
     """
-    Put a node in standby for patches and a reboot, and bring it online afterwards.
 
     node
-        Which one; default: the one without the database, or with ``done`` the one that is in standby.
+        Default: the passive node, or with ``done`` the one in standby.
     done
-        Take it back: it joins, and has to be able to take over.
+        Bring the node online, and check that it can take over.
     test
-        Only say what would be done.
+        Dry run.
     cluster
-        Which one, where the master looks after several and no node was named: its ``cluster_name``, or one of its minions.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions. Not needed
+        if you name a node.
     upgrade
-        Do all of it: empty the node, give it its distribution's new packages, reboot it and take it back. Without a node for both, one
-        after the other, with one switchover in all; what has nothing to wait for is left alone. Interrupted, it can be started again.
+        Put the node in standby, upgrade its packages, reboot it and bring it online. Without ``node``, hadb
+        upgrades both in turn, with one switchover. It skips a node that is up to date. If it is interrupted,
+        run it again.
     major
-        Consent to a new series of the database server, from which there is no way back. A backup
-        is made first where the pillar has backups, and ``mariadb-upgrade`` runs at the end.
+        Allow a newer server series, which cannot be undone. hadb makes a backup first, if backups are on, and
+        runs ``mariadb-upgrade`` at the end.
 
     CLI Example:
 
@@ -131,18 +133,18 @@ def maintain(
 
 @_told
 def pending(cluster: str | None = None, apply: bool = False, test: bool = False) -> dict[str, Any]:
-    """
-    Return the server settings that are not applied yet, and apply them.
+    """List the server settings that are not applied yet, or apply them.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     apply
-        Give the running server what it takes while it runs, which costs nothing. What it reads at its start only comes into
-        force by moving the database to the other node: one planned outage.
+        Set dynamic variables on the running server, without downtime. Settings that need a restart take
+        effect through one switchover.
     test
-        Dry run, also with ``apply``.
+        Dry run, even with ``apply``.
 
-    Without ``apply`` nothing is changed: ``{"waiting": {name: {"file": "500", "in_force": "4096"}}}``.
+    Without ``apply``, nothing changes. The result looks like
+    ``{"waiting": {name: {"file": "500", "in_force": "4096"}}}``.
 
     CLI Example:
 

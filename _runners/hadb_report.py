@@ -23,18 +23,17 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[str, Any]:
     """
-    Collect both nodes' state and logs in one archive for a support case, without the pillar's secrets.
 
     name
-        Of the archive, without its ending: ``case-123``, or a path. Default: ``hadb-`` and the time.
-        A cluster's name also selects that cluster.
+        The archive's name or path, without the extension, such as ``case-123``. Default: ``hadb-`` and the
+        time. A cluster's name also selects that cluster.
     hours
-        How much of the journals.
+        How many hours of the journals to include.
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
-    In it: settings, versions, the cluster's configuration and state, storage, network, journals and the server's log. The answer
-    names a node that is not in it.
+    The archive contains settings, versions, the cluster's configuration and state, storage, network, journals
+    and the server's log. hadb reports a node that is missing from it.
 
     CLI Example:
 

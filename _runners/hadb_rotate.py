@@ -21,19 +21,18 @@ def rotate(
     cluster: str | None = None, apply: bool = False, key: bool = False, test: bool = False
 ) -> dict[str, Any]:
     """
-    List the password changes in progress, set new BMC passwords, or replace the Corosync key.
 
     cluster
-        Which one, where the master looks after several: one of its minions, or its ``cluster_name``.
+        If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
     apply
-        Give each BMC the ``new_password`` that its node has in the pillar. It counts when a login has proven it; fencing
-        works meanwhile.
+        Give each BMC its ``new_password`` from the pillar, and verify it with a login. Fencing keeps working
+        during the change.
     key
-        Only replace Corosync's key, on both nodes. Nothing stops, and no link is lost.
+        Only replace the Corosync key, on both nodes. Nothing stops, and no link is lost.
     test
-        Dry run, also with ``apply`` or ``key``.
+        Dry run, even with ``apply`` or ``key``.
 
-    An account of the database lets both passwords in as long as the pillar has its ``old_password``.
+    A database account accepts both passwords while the pillar has its ``old_password``.
 
     CLI Example:
 
