@@ -127,7 +127,8 @@ def _page(name: str, parts: list[Part]) -> str:
         if not these:
             continue
         lines += [f"## {title}", "", f"Called {where}.", ""]
-        for part in these:
+        # The first file introduces the module. The others say how its source is split, unless they add a name.
+        for part in (these[0], *(other for other in these[1:] if other.also)):
             lines += [markdown(part.text), ""]
             if part.also:
                 lines += [f"Also under the name `{'`, `'.join(part.also)}`.", ""]

@@ -80,3 +80,14 @@ def test_every_function_has_its_place_in_the_index(tmp_path: Path) -> None:
     assert "`thing.set(value, *, force=False)`" in made["thing.md"]
     assert "Also under the name `thing_write`." in made["thing.md"]
     assert "hidden" not in made["thing.md"]
+
+
+def test_a_module_of_several_files_has_one_introduction(tmp_path: Path) -> None:
+    (tmp_path / "_modules").mkdir()
+    (tmp_path / "_modules/thing.py").write_text('"""Things."""\n')
+    (tmp_path / "_modules/thing_more.py").write_text(
+        '"""The second half."""\n__virtualname__ = "thing"\ndef move():\n    """Move it."""\n'
+    )
+    page = reference.pages(tmp_path)["thing.md"]
+    assert "Things." in page and "Move it." in page
+    assert "The second half." not in page
