@@ -77,7 +77,7 @@ def _median(cell: str) -> str:
 
 
 def _counts() -> Iterator[tuple[str, str]]:
-    runs, causes, controls = _kept("faults"), _kept("why"), _kept("controls")
+    runs = _kept("faults")
     latest = {one["name"]: one for one in runs}.values()
     passed, writes = sum(not one["findings"] for one in latest), sum(one["writes"] for one in latest)
     violations = sum(bool(one["findings"]) for one in runs)
@@ -86,10 +86,6 @@ def _counts() -> Iterator[tuple[str, str]]:
         f"{passed} of {len(latest)} scenarios passed their last run, with {writes:,} acknowledged writes, "
         f"on {_versions(one['commit'] for one in latest)}. Violations in all runs: {violations}.",
     )
-    named = sum(one["named"] for one in causes)
-    yield "`hadb.why` after a scenario", f"{named} of {len(causes)} causes were identified."
-    caught = sum(one["verdict"] == "caught" for one in controls)
-    yield "`make controls`", f"{caught} of {len(controls)} broken settings were caught."
     yield "`make chaos`", _chaos(chaos_record.read(KEPT / "chaos.json"))
 
 
@@ -101,7 +97,7 @@ def _chaos(records: Sequence[chaos_record.Record]) -> str:
     )
     return (
         f"{last.number_of(PASS)} of {len(last.outcomes)} steps passed their last run, with seed {last.seed}, "
-        f"on {_versions(last.commits)}. {bound}"
+        f"on {_versions(last.commits)}. Violations with this seed: {last.failures}. {bound}"
         f"Violations in all runs: {sum(one.failures for one in records)}."
     )
 
