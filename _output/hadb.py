@@ -1,4 +1,4 @@
-"""Prints the table that a runner of hadb has drawn for a terminal; see ``hadb_salt.shown``."""
+"""Prints the table that a runner of hadb has drawn; see ``hadb_salt.shown``."""
 
 from typing import Any
 
@@ -9,6 +9,9 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def output(data: dict[str, Any], **_how: Any) -> str:
-    """Return the table."""
-    return str(data["table"])
+def output(data: Any, **how: Any) -> str:
+    """Return the table, or Salt's usual output for a result without one, such as an error."""
+    if isinstance(data, dict) and data.get("outputter") == __virtualname__:
+        return str(data["table"])
+    # In an outputter, `__salt__` holds the other outputters.
+    return str(__salt__["nested"](data, **how))

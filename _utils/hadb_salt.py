@@ -42,9 +42,10 @@ def failed(context: MutableMapping[str, Any], result: dict[str, Any], code: int 
 def shown(
     opts: Mapping[str, Any], verb: str, result: dict[str, Any], draw: Callable[[], str]
 ) -> dict[str, Any]:
-    """Return a runner's result; for a person who has typed ``verb`` on a terminal, with a table that is printed instead."""
-    typed = opts.get("fun") == verb and not opts.get("output") and not opts.get("output_file")
-    return {**result, "outputter": "hadb", "table": draw()} if typed and sys.stdout.isatty() else result
+    """Return a runner's result; with a table to print if ``verb`` was typed on a terminal or with ``--out=hadb``."""
+    on_terminal = not opts.get("output") and not opts.get("output_file") and sys.stdout.isatty()
+    wants_table = opts.get("fun") == verb and (on_terminal or opts.get("output") == "hadb")
+    return {**result, "outputter": "hadb", "table": draw()} if wants_table else result
 
 
 def told(context: Callable[[], MutableMapping[str, Any]]) -> Callable[[Verb], Verb]:

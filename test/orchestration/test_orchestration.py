@@ -71,6 +71,8 @@ def test_a_run_does_every_step_in_order_and_a_second_one_nothing(site):
         shown.stdout
     )
     assert shown.returncode == (0 if shown.stdout.startswith("OK") else 1)
+    assert "\nNODE  ROLE" in site.typed("--out=hadb", "hadb.status").stdout
+    assert "has no table" in site.typed("--out=hadb", "test.arg", "has no table").stdout
 
 
 @pytest.mark.faults
