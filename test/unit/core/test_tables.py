@@ -100,6 +100,8 @@ Skipped:
         ({"fun": "state.orchestrate", "output": "hadb"}, True, False),
     ],
 )
-def test_only_who_types_the_command_on_a_terminal_or_asks_for_it_gets_the_table(monkeypatch, opts, terminal, drawn):
+def test_only_who_types_the_command_on_a_terminal_or_asks_for_it_gets_the_table(
+    monkeypatch, opts, terminal, drawn
+):
     monkeypatch.setattr(sys.stdout, "isatty", lambda: terminal)
     assert (hadb_salt.shown(opts, "hadb.status", WELL, lambda: "table") != WELL) is drawn

@@ -36,6 +36,8 @@ class Lab:
     def status(self, node: str) -> Status:
         return self.says[node]
 
+    view = status
+
     def events(self, _since: float) -> list[dict[str, Any]]:
         return self.log
 
