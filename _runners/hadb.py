@@ -44,6 +44,7 @@ _told = hadb_salt.told(lambda: __context__)
 
 def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, Any]:
     """
+    Run ``hadb.orch`` and print each phase, node and result as it happens, with the time passed.
 
     test
         Dry run.
@@ -88,7 +89,8 @@ def _deploy(test: bool = False, cluster: str | None = None) -> dict[str, Any]:
 
 @_told
 def watch(cluster: str | None = None) -> dict[str, Any]:
-    """Print what hadb does on the nodes until you interrupt it. Use it in a second terminal.
+    """
+    Print what hadb does on the nodes until you interrupt it. Use it in a second terminal.
 
     cluster
         Show only this cluster: its ``cluster_name``, or one of its minions.
@@ -107,7 +109,8 @@ def watch(cluster: str | None = None) -> dict[str, Any]:
 
 @_told
 def status(cluster: str | None = None) -> dict[str, Any]:
-    """Show where the database and the fence devices run, with failures, holds and pending actions.
+    """
+    Show where the database and the fence devices run, with failures, holds and pending actions.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions. A master
@@ -181,6 +184,7 @@ def status(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def verify(cluster: str | None = None) -> dict[str, Any]:
     """
+    Run all checks, read-only. When one fails, the findings are returned and the exit code is 1.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
@@ -225,6 +229,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
 @_told
 def check(cluster: str | None = None) -> dict[str, Any]:
     """
+    Run the preflight checks of the pillar, nodes, LUNs and BMCs, without changing the nodes.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.

@@ -25,6 +25,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool = False) -> Any:
     """
+    Adopt a cluster that was built by hand, while its database runs.
 
     first, second
         The nodes' minion ids.

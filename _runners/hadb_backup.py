@@ -23,6 +23,7 @@ _told = hadb_salt.told(lambda: __context__)
 @_told
 def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
+    Back up the running database, and list the backups and the times that a restore can reach.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
@@ -82,7 +83,8 @@ def restore(
     until: str | None = None,
     undo: bool = False,
 ) -> dict[str, Any]:
-    """Restore all or some databases from a backup, to any point in time.
+    """
+    Restore all or some databases from a backup, to any point in time.
 
     name
         The backup. Default: the newest in this database's history. ``hadb.backup test=True`` lists them.
@@ -169,7 +171,8 @@ def copy(
     test: bool = False,
     cluster: str | None = None,
 ) -> dict[str, Any]:
-    """Start a read-only copy of any earlier state beside the live database, without network access.
+    """
+    Start a read-only copy of any earlier state beside the live database, without network access.
 
     name, until, test, cluster
         As for ``hadb.restore``.
@@ -218,6 +221,7 @@ def offsite(
     fetch: bool = False, snapshot: str = "", test: bool = False, cluster: str | None = None
 ) -> dict[str, Any]:
     """
+    Copy the backups to the restic repository of ``hadb:backup:offsite``, or fetch them from there.
 
     fetch
         Fetch the files that the backup directory lacks, so that ``hadb.restore`` can use them.

@@ -21,6 +21,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     """
+    Write the pillar of a site from what its two nodes have: addresses, cables, shared LUNs, BMCs.
 
     first, second
         The nodes' minion ids.

@@ -24,6 +24,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def drill(yes: bool = False, cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
+    Fence each node by its BMC, as a real failure would, and report the downtime.
 
     yes
         Run the drill. Without it, hadb only shows the plan.

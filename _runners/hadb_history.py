@@ -25,6 +25,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
     """
+    Return every outage and every fencing with its cause, oldest first.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
@@ -52,7 +53,8 @@ def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
 
 @hadb_salt.told(lambda: __context__)
 def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: str = "") -> dict[str, Any]:
-    """Explain the last event, with both nodes' journal lines on one clock.
+    """
+    Explain the last event, with both nodes' journal lines on one clock.
 
     number
         Explain this entry of ``hadb.history``: 1 is the last, 2 the one before it.

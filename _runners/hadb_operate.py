@@ -28,6 +28,7 @@ def switchover(
     major: bool = False,
 ) -> dict[str, Any]:
     """
+    Move the database to the other node, and report the downtime.
 
     to
         The target node. Default: the passive one.
@@ -80,6 +81,7 @@ def maintain(
     major: bool = False,
 ) -> dict[str, Any]:
     """
+    Put a node in standby for patches and a reboot, and bring it online afterwards.
 
     node
         Default: the passive node, or with ``done`` the one in standby.
@@ -133,7 +135,8 @@ def maintain(
 
 @_told
 def pending(cluster: str | None = None, apply: bool = False, test: bool = False) -> dict[str, Any]:
-    """List the server settings that are not applied yet, or apply them.
+    """
+    List the server settings that are not applied yet, or apply them.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.

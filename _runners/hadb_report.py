@@ -23,6 +23,7 @@ def __virtual__() -> str:
 @hadb_salt.told(lambda: __context__)
 def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[str, Any]:
     """
+    Collect both nodes' state and logs in one archive for a support case, without the pillar's secrets.
 
     name
         The archive's name or path, without the extension, such as ``case-123``. Default: ``hadb-`` and the

@@ -21,6 +21,7 @@ def rotate(
     cluster: str | None = None, apply: bool = False, key: bool = False, test: bool = False
 ) -> dict[str, Any]:
     """
+    List the password changes in progress, set new BMC passwords, or replace the Corosync key.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
