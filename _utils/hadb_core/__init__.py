@@ -7,7 +7,7 @@ imports Salt.
 """
 
 # The one place for it. After a change `make docs` writes it into FORMULA and hadb/release.jinja.
-VERSION = "1.1.0"
+VERSION = "1.2.0.dev0"
 # What the resource agents remember between two actions; agent.sh has the same path.
 AGENT_STATE = "/run/hadb/agents"
 # How each file begins that hadb writes in the place of a package's.

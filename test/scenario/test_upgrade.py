@@ -65,16 +65,18 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         assert "so nothing was changed: run `salt '*' saltutil.sync_all`" in str(told), told
     build(lab)
     assert _processes(lab) == running, "something was restarted by the upgrade"
-    before_1_0 = release.name in released.BEFORE_1_0
+    before_1_0, before_1_1 = release.name in released.BEFORE_1_0, release.name in released.BEFORE_1_1
     changed = released.differences(configured, _settings(lab))
     assert released.unannounced(changed) == []
     assert before_1_0 or all(released.SINCE_1_0.search(line) for line in changed), changed
+    assert before_1_1 or not changed, changed
     told = document(
         lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
     )
     assert (told["result"], told["changed"]) == ("ok", []), told
     stage.wait_told("OK: ")
-    with pytest.raises(AssertionError, match="ERROR 1020") if _has_snapshots(stage) else nullcontext():
+    has_conflicts = before_1_1 and _has_snapshots(stage)
+    with pytest.raises(AssertionError, match="ERROR 1020") if has_conflicts else nullcontext():
         update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "error" not in online, online
@@ -84,9 +86,10 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     with released.in_place(release):
         build(lab)
     assert _processes(lab) == running, "something was restarted on the way back"
-    assert not [place for place in _settings(lab) if released.SINCE_1_0.search(place)]
-    holder = lab.ask(stage.active, "pgrep -x hadb-port", check=False).stdout
-    assert not holder, "the next server would find its port taken"
+    if before_1_1:
+        assert not [place for place in _settings(lab) if released.SINCE_1_0.search(place)]
+        holder = lab.ask(stage.active, "pgrep -x hadb-port", check=False).stdout
+        assert not holder, "the next server would find its port taken"
     if not before_1_0:
         stage.wait_told("OK: ")
 

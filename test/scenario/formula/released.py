@@ -16,7 +16,8 @@ from scenario.lab import CHECKOUT
 
 COMMIT = "90c44c6"
 BEFORE_1_0 = (COMMIT, "1c51678")
-COMMITS = (*BEFORE_1_0, "0859e13")  # the last one is 1.0.0
+BEFORE_1_1 = (*BEFORE_1_0, "0859e13")
+COMMITS = (*BEFORE_1_1, "aa3cc832")  # the last one is 1.1.0
 # The lab's front end pushes the formula of this folder instead of its own.
 _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_*")

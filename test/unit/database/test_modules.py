@@ -215,14 +215,15 @@ def test_apparmor_s_files_are_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
     module = load("_modules/dbnode.py")
     monkeypatch.setattr(module.places.db_apparmor, "DIRECTORY", str(tmp_path))
     monkeypatch.setattr(module, "_APPARMOR", tmp_path)
-    assert module.apparmor_facts("mysql") == {"enabled": False, "profiles": {}, "local": ""}
+    binary = str(tmp_path.resolve() / "bin/mysqld")
+    assert module.apparmor_facts("mysql", binary) == {"enabled": False, "profiles": {}, "local": ""}
     (tmp_path / "local").mkdir()
     (tmp_path / "local/usr.sbin.mysqld").write_text("rules")
     (tmp_path / "usr.sbin.mysqld").write_text(
-        profile := "/usr/sbin/mysqld {\n  #include <local/usr.sbin.mysqld>\n}\n"
+        profile := f"{binary} {{\n  #include <local/usr.sbin.mysqld>\n}}\n"
     )
     (tmp_path / "profiles").touch()
-    assert module.apparmor_facts("mysql") == {
+    assert module.apparmor_facts("mysql", binary) == {
         "enabled": True,
         "profiles": {"usr.sbin.mysqld": profile},
         "local": "rules",
