@@ -50,7 +50,7 @@ def copy(
     if remove and (test or not side.exists()):
         return {"removed": side.exists()}
     # A copy that runs is whole; any other may just be in the making.
-    if not test and not (remove and trial.is_running(side.DIRECTORY)):
+    if not test and not (remove and side.SERVER.pids()):
         turn.take(Path(settings.LOCK), within=0)
         trial.discard()
     if remove:

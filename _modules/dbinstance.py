@@ -14,8 +14,6 @@ import os
 import pathlib
 import pwd
 import shutil
-import signal
-import time
 from typing import Any
 
 from hadb_core import files, untrusted
@@ -25,12 +23,12 @@ from hadb_core.database import (
     db_facts,
     db_pending,
     db_server,
-    db_sql,
 )
-from hadb_core.effects import db_client, server_paths
+from hadb_core.effects import db_client, places, processes, server_paths
+from hadb_core.effects.private_server import PrivateServer
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.pillar import document
-from hadb_core.process import Result, run
+from hadb_core.process import runner
 
 __virtualname__ = "dbinstance"
 
@@ -40,14 +38,11 @@ _SECONDS_TO_INITIALISE = 600  # 4 s on an idle lab node; a busy SAN is slower
 _SECONDS_TO_START = 300  # crash recovery of a 96 MiB redo log took seconds; decision 0022 has slower ones
 _SECONDS_TO_STOP = 120  # what the cluster's own stop operation gets
 _LOG = 65536  # bytes of the server's log that tell whether its disk is full
+_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
     return __virtualname__
-
-
-def _run(argv: list[str], **how: Any) -> Result:
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def _query(sql: str, socket: str) -> list[dict[str, Any]]:
@@ -66,13 +61,12 @@ def place(datadir: str, mount_point: str) -> dict[str, Any]:
 
         salt 'db*' dbinstance.place /dbmnt/mysql /dbmnt
     """
-    mountinfo = files.text("/proc/self/mountinfo")
     there = pathlib.Path(datadir)
     found, draft = there.is_dir(), pathlib.Path(db_datadir.partial_of(datadir, mount_point))
     is_root = db_datadir.is_mount_point(datadir, mount_point)
     names = sorted(entry.name for entry in there.iterdir()) if found else []
     return {
-        "mounted": db_datadir.mounted(mountinfo, mount_point),
+        "mounted": bool(places.mounted(mount_point)),
         "entries": [name for name in names if not is_root or name not in db_datadir.HOUSEKEEPING] if found else None,
         "signs": [sign for sign in db_datadir.SIGNS.values() if (there / sign).exists()],
         "owner": there.stat().st_uid if found else None,
@@ -134,8 +128,7 @@ def initialise(datadir: str, flavour: str, user: str = "mysql", config: str = CO
 
 
 def _draft(datadir: str) -> pathlib.Path:
-    is_root = db_datadir.mounted(files.text("/proc/self/mountinfo"), datadir)
-    return pathlib.Path(db_datadir.partial_of(datadir, datadir if is_root else ""))
+    return pathlib.Path(db_datadir.partial_of(datadir, datadir if places.mounted(datadir) else ""))
 
 
 def _is_complete(draft: pathlib.Path) -> bool:
@@ -174,7 +167,7 @@ def discard_partial(datadir: str) -> None:
         salt db1 dbinstance.discard_partial /dbmnt/mysql
     """
     draft = _draft(datadir)
-    if pids := _using(str(draft)):
+    if pids := processes.naming(str(draft)):
         raise Refused(f"{draft} is still used by process {', '.join(map(str, pids))}", "wait until it has ended")
     shutil.rmtree(draft)
 
@@ -193,18 +186,11 @@ def ping(socket: str = SOCKET, datadir: str = "") -> bool:
 
         salt 'db*' dbinstance.ping
     """
-    if not pathlib.Path(socket).exists():
-        return False
-    try:
-        row = _query(db_facts.DATADIR, socket)[0]
-    except CommandFailed as error:
-        if db_server.unreachable(error.err):
-            return False
-        raise
-    if datadir and row["datadir"].rstrip("/") != datadir.rstrip("/"):
-        raise Refused(f"the server on {socket} has its data in {row['datadir']}, not in {datadir}",
+    served = db_client.ping(__salt__["cmd.run_all"], socket)
+    if served and datadir and served.rstrip("/") != datadir.rstrip("/"):
+        raise Refused(f"the server on {socket} has its data in {served}, not in {datadir}",
                       "find out who started it; only the cluster may start a server here")
-    return True
+    return bool(served)
 
 
 def serve(
@@ -228,7 +214,7 @@ def serve(
     """
     if ping(socket, datadir):
         return socket
-    if (pid := _pid_in(pid_file)) and _name(pid) in db_server.NAMES:
+    if (pid := processes.pid_in(pid_file)) and processes.name(pid) in db_server.NAMES:
         raise Refused(f"process {pid} of {pid_file} does not answer on {socket}",
                       "it is starting, recovering or hung: wait, or see the error log")
     if _cluster_manages(datadir):
@@ -247,10 +233,7 @@ def release() -> None:
 
         salt db1 dbinstance.release
     """
-    for pid in _temporary():
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGTERM)
-    _wait(lambda: not _temporary(), _SECONDS_TO_STOP, "the temporary server did not stop")
+    PrivateServer(db_server.DIRECTORY).stop(_SECONDS_TO_STOP)
     place = pathlib.Path(db_server.DIRECTORY)
     for entry in place.glob("*"):
         if not entry.name.startswith(db_server.TRIAL):
@@ -351,13 +334,8 @@ def reachable(
 
         salt db2 dbinstance.reachable 10.20.0.50 3306 nova hadb:database:accounts:nova:password
     """
-    login = {"user": account, "password": document.secret(__pillar__, password_key)}
-    argv = db_server.remote_client(db_client.program(), host, int(port), int(timeout), db_facts.client(zone))
-    try:
-        done = _run(argv, stdin=db_sql.option_file("client", login), timeout=timeout + 10)
-    except CommandFailed as error:
-        return {"ok": False, "version": "", "error": (error.err or error.out).strip()}
-    return {"ok": True, "error": "", **db_facts.rows(done.out, argv[0])[0]}
+    password = document.secret(__pillar__, password_key)
+    return db_client.reachable(__salt__["cmd.run_all"], host, int(port), account, password, int(timeout), zone)
 
 
 def versions() -> dict[str, str]:
@@ -381,8 +359,10 @@ def _start(datadir: str, flavour: str, config: str) -> None:
     untrusted.share(directory, account.pw_gid)
     program = db_client.which(("mariadbd", "mysqld") if flavour == "mariadb" else ("mysqld",))
     config = _prepared(pathlib.Path(datadir), account, config)
-    _run(db_server.temporary(program, datadir, account.pw_name, config))
-    _wait(_answers, _SECONDS_TO_START, "the temporary server did not start")
+    server, run_all = PrivateServer(db_server.DIRECTORY), __salt__["cmd.run_all"]
+    limit = [f"--kill-after={db_server.GRACE}", str(db_server.LIFETIME)]
+    server.start(run_all, limit, [program, f"--defaults-file={config}", f"--datadir={datadir}", f"--user={account.pw_name}"])
+    server.wait(run_all, _SECONDS_TO_START)
 
 
 def _prepared(datadir: pathlib.Path, account: pwd.struct_passwd, config: str) -> str:
@@ -394,62 +374,6 @@ def _prepared(datadir: pathlib.Path, account: pwd.struct_passwd, config: str) ->
         return config
     files.replace(f"{db_server.DIRECTORY}/my.cnf", fitted)
     return f"{db_server.DIRECTORY}/my.cnf"
-
-
-def _answers() -> bool:
-    if ping(db_server.SOCKET):
-        return True
-    pid = _pid_in(db_server.PID_FILE)
-    if not pid or not _name(pid):
-        said = files.end(db_server.ERROR_LOG, 1500) or "it wrote no log"
-        raise Unreadable("the temporary database server", f"it ended at once: {said}")
-    return False
-
-
-def _wait(true: Any, seconds: float, failure: str) -> None:
-    deadline = time.monotonic() + seconds
-    while not true():
-        if time.monotonic() > deadline:
-            raise Unreadable("the database server", f"{failure} within {seconds:.0f} s")
-        time.sleep(0.1)
-
-
-def _pid_in(path: str) -> int:
-    try:
-        return int(untrusted.text(path).strip() or 0)
-    except ValueError:
-        return 0
-
-
-def _name(pid: int) -> str:
-    """Return a process's name, ``""`` if there is no such process or it has ended."""
-    status = _proc(pid, "status")
-    return "" if "\nState:\tZ" in status else status.partition("\n")[0].removeprefix("Name:\t")
-
-
-def _proc(pid: int, file: str) -> str:
-    """Return a file of a process, ``""`` when it has ended."""
-    # cmdline is "" also for a moment while the process executes a program.
-    try:
-        return pathlib.Path(f"/proc/{pid}/{file}").read_bytes().replace(b"\0", b" ").decode("utf-8", "replace")
-    except (FileNotFoundError, ProcessLookupError):
-        return ""
-
-
-def _temporary() -> list[int]:
-    return [pid for pid in _using(db_server.SOCKET) if _name(pid) in (*db_server.NAMES, "timeout")]
-
-
-def _using(path: str) -> list[int]:
-    """Return the processes of this system, not of a container on it, that name ``path``."""
-    pids = [int(entry.name) for entry in pathlib.Path("/proc").iterdir() if entry.name.isdigit()]
-    return [pid for pid in pids if path in _proc(pid, "cmdline") and _here(pid) and pid != os.getpid()]
-
-
-def _here(pid: int) -> bool:
-    with contextlib.suppress(OSError):
-        return pathlib.Path(f"/proc/{pid}/root/run").samefile("/run")
-    return False
 
 
 def _cluster_manages(datadir: str) -> bool:

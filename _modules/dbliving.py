@@ -10,8 +10,8 @@ from typing import Any
 
 from hadb_core import files
 from hadb_core.adoption import items, of_server
-from hadb_core.database import db_config, db_content, db_datadir, db_facts, db_server
-from hadb_core.effects import db_client
+from hadb_core.database import db_config, db_content, db_facts, db_server
+from hadb_core.effects import db_client, places
 from hadb_core.errors import Refused
 from hadb_core.process import run
 
@@ -101,13 +101,12 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
         settings = [items.refused("server", error.reason, error.remedy)]
     settings += of_server.paths(living, point)
     if document["pacemaker"]["agents"] == "hadb":
-        settings += of_server.temporary_files(living["variables"], config, files.text("/proc/self/mounts"))
+        settings += of_server.temporary_files(living["variables"], config, places.mounted("/tmp"))
     return items.by_fate([*settings, *of_server.accounts(content, target, config, resolves)])
 
 
 def _process(mount_points: list[str]) -> Path | None:
-    mountinfo = files.text("/proc/self/mountinfo")
-    there = [point for point in mount_points if db_datadir.mounted(mountinfo, point)]
+    there = [point for point in mount_points if places.mounted(point)]
     for process in Path("/proc").glob("[0-9]*"):
         # It may end meanwhile.
         with contextlib.suppress(OSError):

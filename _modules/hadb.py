@@ -22,7 +22,7 @@ from hadb_core.orch.duty import duty as decide_duty
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import document_faults
 from hadb_core.pillar import interfaces as named_interfaces
-from hadb_core.process import run
+from hadb_core.process import runner
 from hadb_core.storage import lvm_report
 
 __virtualname__ = "hadb"
@@ -37,14 +37,11 @@ _DEFAULTS = "hadb/parameters/defaults.yaml"
 # Seconds for which the formula's own parameters are not read again. A minion that does not fork its jobs
 # (`multiprocessing: False`) would keep them for ever.
 _RUN = 30
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
     return __virtualname__
-
-
-def _run(argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def _document():

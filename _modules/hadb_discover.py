@@ -13,15 +13,14 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
 from hadb_core.adoption import items, of_cluster, of_corosync, of_server
 from hadb_core.corosync import corosync_conf
 from hadb_core.database import db_memory
-from hadb_core.effects import cluster
+from hadb_core.effects import cluster, places
 from hadb_core.pacemaker import cib_wanted
 from hadb_core.pillar import discovery
 from hadb_core.process import run
-from hadb_core.storage import lvm_report, storage_ready
+from hadb_core.storage import lvm_report
 
 __virtualname__ = "hadb"
 
@@ -34,7 +33,6 @@ _ETHERNET = "1"  # ARPHRD_ETHER
 _PAUSE = 0.5  # s between two calls down a cable
 _LARGEST = 1600
 _USER = "mysql"
-_MOUNTS = "/proc/self/mounts"
 
 
 def __virtual__() -> str:
@@ -197,7 +195,7 @@ def living() -> dict[str, Any]:
         facts["param directory"].rstrip("/") for facts in objects.values() if "param directory" in facts
     ]
     server, text = __salt__["dbliving.server"](points), __salt__["corosync.configuration"]()
-    options, mounts = server.get("options", {}), files.text(_MOUNTS)
+    options = server.get("options", {})
     return {
         "objects": objects,
         "corosync": text,
@@ -205,7 +203,7 @@ def living() -> dict[str, Any]:
         "luns": {lun["wwid"]: lun["pv"]["vg"] for lun in __salt__["halvm.luns"]() if lun["pv"]},
         "server": server,
         "options": options,
-        "types": {point: kind for point in points if (kind := storage_ready.mounted_type(mounts, point))},
+        "types": {point: mount.type for point in points if (mount := places.mounted(point))},
         "user": _account(options.get("user") or _USER),
     }
 
@@ -240,7 +238,7 @@ def adoption() -> dict[str, list[str]]:
         f"/dev/{storage['vg']}/{storage['lv']}",
         f"/dev/mapper/{lvm_report.dm_name(storage['vg'], storage['lv'])}",
     )
-    found += of_server.mount(files.text(_MOUNTS), storage, devices)
+    found += of_server.mount(places.mount_table(), storage, devices)
     fates = items.joined({"node": items.by_fate(found), "server": __salt__["dbliving.adoption"](settings)})
     return {**fates, items.HAS_VOLUME: [storage["filesystem"]["mount_point"]]}
 

@@ -26,7 +26,7 @@ from hadb_core.findings import Finding, finding
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
-from hadb_core.process import Result, run
+from hadb_core.process import runner
 from hadb_core.status import readiness
 from hadb_core.storage import reservation
 
@@ -39,14 +39,11 @@ _UNFIT = ("pacemaker", "halvm", "dbnode")
 _LEGACY_TABLES = ("/proc/net/ip_tables_names", "/proc/net/ip6_tables_names")
 _UFW = "/etc/ufw/ufw.conf"
 _FENCED = "/var/lib/hadb/fenced"
+_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
     return __virtualname__
-
-
-def _run(argv: list[str], **how: Any) -> Result:
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """What a power cut leaves of this node's own system: what one interrupted is finished, what was written outlives one."""
 
-from hadb_core.process import run
+from hadb_core.process import runner
 
 __virtualname__ = "hadb_write"
 
@@ -9,6 +9,7 @@ _QUIET_APT = {"DEBIAN_FRONTEND": "noninteractive"}
 _TIMEOUT = 900
 # Where hadb and the packages write on a node, the initramfs too; each may be a filesystem of its own.
 _SYSTEM = ("/boot", "/etc", "/usr", "/var")
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
@@ -63,7 +64,3 @@ def _dpkg(*words, answers=(0,)):
 
 def _apt_get(*words, answers=(0,)):
     _run(["apt-get", "--yes", "--no-install-recommends", *words], env=_QUIET_APT, timeout=_TIMEOUT, answers=answers)
-
-
-def _run(argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)

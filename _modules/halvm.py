@@ -11,10 +11,10 @@ from typing import Any
 
 import salt.utils.path
 
-from hadb_core import files, resources
+from hadb_core import files, mounts, resources
 from hadb_core.effects import lun_content, places
 from hadb_core.errors import CommandFailed, HadbError, Refused, Unreadable
-from hadb_core.process import naming_version, run
+from hadb_core.process import naming_version, runner
 from hadb_core.storage import block_devices, block_lun, lvm_config, lvm_report, lvm_site, storage_ready
 
 __virtualname__ = "halvm"
@@ -26,14 +26,11 @@ _CHANGES = 5
 # s: LVM reads the LUNs; a path that hangs is not waited for.
 _PATIENCE = 20
 _FILESYSTEMS = "/sys/fs/ext4"
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
     return __virtualname__
-
-
-def _run(*argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def _lvm(*argv):
@@ -103,7 +100,7 @@ def _settled(read):
 
 
 def _mounts():
-    return block_devices.parse_mountinfo(files.text("/proc/self/mountinfo"))
+    return mounts.by_device(places.mount_table())
 
 
 def _swaps():
@@ -405,7 +402,7 @@ def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
             "link": places.link(point),
             "entries": [] if there else __salt__["hastorage.directory"](point)["entries"],
         },
-        "type": storage_ready.mounted_type(files.text("/proc/self/mounts"), point) if mounted else "",
+        "type": places.mounted(point).type if mounted else "",
         "space": places.space(["/", "/var", *([point] if mounted else [])]),
         "errors": int(files.read(Path(_FILESYSTEMS, volume.name, "errors_count")) or 0)
         if mounted and volume

@@ -7,7 +7,7 @@ Nothing here ever shrinks a volume. Each function reads again right before it wr
 from pathlib import Path
 
 from hadb_core.errors import Refused
-from hadb_core.process import run
+from hadb_core.process import runner
 from hadb_core.storage import lvm_report, storage_grow
 from hadb_core.storage.block_lun import Stage, stage
 
@@ -17,6 +17,7 @@ __virtualname__ = "halvm_grow"
 _RESIZE_TIMEOUT = 3600
 _BLOCK = Path("/sys/class/block")
 _SECTOR = 512
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
@@ -139,10 +140,6 @@ def _known(fstype):
 
 def _lvm(*argv, **how):
     return _run(*argv, env=lvm_report.ENV, **how)
-
-
-def _run(*argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def sizes(wwids: list[str]) -> dict[str, dict[str, int]]:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import Refused
-from hadb_core.process import run
+from hadb_core.process import runner
 from hadb_core.storage import block_devices, block_lun, lvm_report, storage_size, storage_volume
 from hadb_core.storage.block_lun import Stage
 
@@ -20,14 +20,11 @@ _NODE_TIMEOUT = 30
 _NODE_PATIENCE = 2
 # s for mkfs: discarding and writing the inode tables of many TiB takes longer than the 120 s of other commands.
 _MKFS_TIMEOUT = 3600
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
     return __virtualname__
-
-
-def _run(*argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def _lvm(*argv):

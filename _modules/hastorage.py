@@ -11,7 +11,7 @@ import salt.utils.path
 from hadb_core import MANAGED, files
 from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import CommandFailed, HadbError, NotStarted, Refused
-from hadb_core.process import run
+from hadb_core.process import runner
 from hadb_core.storage import (
     block_devices,
     lvm_config,
@@ -36,14 +36,11 @@ _MAP_PATIENCE = 5
 _MAP_TIMEOUT = 30
 # s for rebuilding one initramfs on a slow disk.
 _INITRAMFS_TIMEOUT = 600
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
     return __virtualname__
-
-
-def _run(*argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def text(path):

@@ -14,7 +14,7 @@ from hadb_core.errors import HadbError, Refused
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
 from hadb_core.pacemaker.cib_facts import label
-from hadb_core.process import run
+from hadb_core.process import run, runner
 
 __virtualname__ = "pacemaker"
 
@@ -24,6 +24,7 @@ _UNDER_WAY = SAVED.with_name("cib-while-hadb-takes-over.xml")
 # Seconds until every node has told what runs on it.
 _FOUND = 120
 _PAUSE = 1
+_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
@@ -80,7 +81,7 @@ def begin_adoption(document: Mapping[str, Any]) -> None:
     if refused:
         raise Refused(refused)
     if not _UNDER_WAY.exists():
-        files.replace(_UNDER_WAY, _run(["cibadmin", "--query"]), mode=0o600)
+        files.replace(_UNDER_WAY, _run(["cibadmin", "--query"]).out, mode=0o600)
     __salt__["pacemaker.maintenance"](True)
 
 
@@ -156,7 +157,3 @@ def _predecessor(document: Mapping[str, Any]) -> Predecessor:
 
 def _ask_anew() -> None:
     _run(["crm_resource", "--refresh", "--force"])
-
-
-def _run(argv: list[str]) -> str:
-    return run(__salt__["cmd.run_all"], argv).out

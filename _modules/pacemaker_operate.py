@@ -11,7 +11,7 @@ from hadb_core.effects import journal, preference
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
 from hadb_core.pacemaker.cib_group import GROUP
-from hadb_core.process import run
+from hadb_core.process import runner
 from hadb_core.resources import SERVER
 
 __virtualname__ = "pacemaker"
@@ -24,14 +24,11 @@ _MOVE = 300
 _FENCE = 600
 # ocf:hadb:server leaves it.
 _KILLED = f"{AGENT_STATE}/{SERVER}.killed"
+_run = runner(lambda: __salt__)
 
 
 def __virtual__():
     return __virtualname__
-
-
-def _run(argv, **how):
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def _status():

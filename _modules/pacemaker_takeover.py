@@ -14,7 +14,7 @@ from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.pacemaker import cib_agents, cib_change, cib_devices, cib_merge, cib_plan
 from hadb_core.pillar import document as documents
-from hadb_core.process import run, without
+from hadb_core.process import runner, without
 from hadb_core.resources import CIB_FILE, GROUP
 from hadb_core.status import forecast, local
 
@@ -25,6 +25,7 @@ __salt__: Mapping[str, Any]
 _SAVED = Path(CIB_FILE)
 _LOOKS = 6
 _PAUSE = 0.3
+_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
@@ -135,10 +136,6 @@ def _saved_version() -> tuple[int, int]:
 
 def _cib() -> ET.Element:
     return cluster.cib(__salt__["cmd.run_all"])
-
-
-def _run(argv: list[str], **how: Any) -> Any:
-    return run(__salt__["cmd.run_all"], argv, **how)
 
 
 def device_faults(node: str) -> list[dict[str, Any]]:

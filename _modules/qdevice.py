@@ -17,13 +17,14 @@ import salt.utils.path
 
 from hadb_core.corosync import corosync_runtime, quorum
 from hadb_core.errors import NotProven
-from hadb_core.process import Result, run
+from hadb_core.process import runner
 
 __virtualname__ = "qdevice"
 
 _OF_NODE, _OF_DEVICE = Path("/etc/corosync/qdevice/net/nssdb"), Path("/etc/corosync/qnetd/nssdb")
 _UNIT = "corosync-qdevice.service"
 _CONNECT, _VOTE = 5, 60  # s
+_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
@@ -177,7 +178,3 @@ def _certutil(program: str, given: bytes, *words: str) -> None:
         file.write(given)
         file.flush()
         _run(program, *words, "-c", file.name)
-
-
-def _run(*argv: str, **how: Any) -> Result:
-    return run(__salt__["cmd.run_all"], argv, **how)

@@ -10,7 +10,7 @@ from typing import Any
 from hadb_core import MANAGED, files
 from hadb_core.effects import cluster, watchdog
 from hadb_core.errors import CommandFailed, NotProven, Refused, Unreadable
-from hadb_core.process import Result, run
+from hadb_core.process import runner
 from hadb_core.storage import block_lun, sbd
 
 __virtualname__ = "sbd"
@@ -18,6 +18,7 @@ __virtualname__ = "sbd"
 _UNIT = "sbd.service"
 _CIBADMIN = Path("/usr/sbin/cibadmin")
 _STOP = 30  # s
+_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
@@ -264,7 +265,3 @@ def _unit(name: str) -> dict[str, str]:
 
 def _signal(name: str) -> None:
     _run("systemctl", "kill", "--kill-who=main", f"--signal={name}", _UNIT)
-
-
-def _run(*argv: str, timeout: float = 120) -> Result:
-    return run(__salt__["cmd.run_all"], argv, timeout=timeout)

@@ -87,6 +87,20 @@ def run(
     return result
 
 
+def runner(functions: Callable[[], Mapping[str, RunAll]]) -> Callable[..., Result]:
+    """Return :func:`run` for an execution module. It takes the command as one list, or word by word.
+
+    functions
+        Returns the module's ``__salt__``, which Salt sets after the file was read.
+    """
+
+    def call(*words: Any, **how: Any) -> Result:
+        argv = words if isinstance(words[0], str) else words[0]
+        return run(functions()["cmd.run_all"], argv, **how)
+
+    return call
+
+
 @contextlib.contextmanager
 def asking_once(*programs: str) -> Iterator[None]:
     """Take what these programs have said for their answer to the same question, until this ends. For code that changes nothing."""

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from hadb_core import mounts
 from hadb_core.adoption.items import Item, changed, kept, refused
 from hadb_core.database import db_config, db_content, db_paths, db_pending, db_settings, db_trial
 
@@ -64,28 +65,29 @@ def paths(living: Mapping[str, Any], mount_point: str) -> Iterator[Item]:
         yield refused(f"server {one.option}", one.path, way_on)
 
 
-def temporary_files(variables: Mapping[str, str], config: str, mounts: str) -> Iterator[Item]:
+def temporary_files(variables: Mapping[str, str], config: str, tmp: mounts.Mount | None) -> Iterator[Item]:
     """Yield that hadb's agent takes them out of a /tmp that is in memory."""
-    if "tmpdir" not in db_config.of_server(config) and " /tmp tmpfs " in mounts:
+    if "tmpdir" not in db_config.of_server(config) and tmp and tmp.type == "tmpfs":
         for name in ("tmpdir", "slave_load_tmpdir", "replica_load_tmpdir"):
             if variables.get(name) == "/tmp":
                 yield changed(f"server {name}", "/tmp", "/var/tmp", _NEXT_START)
 
 
-def mount(mounts: str, storage: Mapping[str, Any], devices: Sequence[str]) -> Iterator[Item]:
+def mount(
+    table: Sequence[mounts.Mount], storage: Mapping[str, Any], devices: Sequence[str]
+) -> Iterator[Item]:
     """Yield whether the volume is what the pillar says.
 
-    mounts, devices
-        ``/proc/self/mounts``, and the names of the pillar's logical volume.
+    table, devices
+        The node's mounts, and the names of the pillar's logical volume.
     """
     wanted = storage["filesystem"]
     name = f"mount {wanted['mount_point']}"
-    table = [line.split() for line in mounts.splitlines()]
-    rows = [row for row in table if row[1] == wanted["mount_point"]]
-    if not rows:
+    there = mounts.at(table, wanted["mount_point"])
+    if not there:
         yield refused(name, "nothing", "correct hadb:storage:filesystem:mount_point")
         return
-    source, _, kind = rows[-1][:3]
+    source, kind = there.source, there.type
     if source not in devices:
         yield refused(
             name, source, f"the pillar has {devices[0]}; correct hadb:storage:vg and hadb:storage:lv"
@@ -96,9 +98,11 @@ def mount(mounts: str, storage: Mapping[str, Any], devices: Sequence[str]) -> It
         )
     else:
         yield kept(name, f"{source}, {kind}")
-    for row in (row for row in table if row[1].startswith(f"{wanted['mount_point']}/")):
+    for row in (row for row in table if row.point.startswith(f"{wanted['mount_point']}/")):
         yield refused(
-            f"mount {row[1]}", row[0], "hadb moves one filesystem; bring its files onto the volume first"
+            f"mount {row.point}",
+            row.source,
+            "hadb moves one filesystem; bring its files onto the volume first",
         )
 
 

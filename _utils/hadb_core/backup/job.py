@@ -33,7 +33,7 @@ def main() -> None:
     # Without the turn, a copy may just be in the making.
     with contextlib.suppress(Refused):
         turn.take(Path(settings.LOCK), within=0)
-        if not trial.is_running(side.DIRECTORY):
+        if not side.SERVER.pids():
             side.remove()
     if not site.server():
         print("skipped: the database does not run on this node")

@@ -10,10 +10,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from hadb_core import files
+from hadb_core import files, mounts
 from hadb_core.backup import binlog, manifest, records, timelines
 from hadb_core.backup.timelines import Backup, Timeline
-from hadb_core.database import db_datadir
 from hadb_core.errors import Refused
 
 # How a directory begins that is being made or removed. MySQL finds its files in no hidden one.
@@ -86,8 +85,8 @@ def recorded(directory: Path, timeline: str) -> Archived:
 
 def refuse_unmounted(directory: str) -> None:
     """Raise Refused where a share that belongs above a directory is not mounted."""
-    fstab, mounts = files.read("/etc/fstab") or "", files.read("/proc/self/mountinfo") or ""
-    if point := not_mounted(fstab, mounts, directory):
+    fstab, mountinfo = files.read("/etc/fstab") or "", files.read(mounts.FILE) or ""
+    if point := not_mounted(fstab, mountinfo, directory):
         raise Refused(
             f"{point} is not mounted, so the backup would fill this node's own disk", f"`mount {point}`"
         )
@@ -125,7 +124,8 @@ def not_mounted(fstab: str, mountinfo: str, directory: str) -> str:
         one[1].rstrip("/") for one in fields if len(one) > 1 and one[1] != "/" and one[1].startswith("/")
     }
     above = [point for point in points if f"{directory}/".startswith(f"{point}/")]
-    return next((point for point in sorted(above, key=len) if not db_datadir.mounted(mountinfo, point)), "")
+    table = mounts.parse(mountinfo)
+    return next((point for point in sorted(above, key=len) if not mounts.at(table, point)), "")
 
 
 def _add(found: Catalog, path: Path) -> None:

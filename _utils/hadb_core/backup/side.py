@@ -14,11 +14,13 @@ from hadb_core import files
 from hadb_core.backup import memory, progress, share, staging, trial
 from hadb_core.backup.recovery import Recovery, Route
 from hadb_core.database import db_server
+from hadb_core.effects.private_server import PrivateServer
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 
 DIRECTORY = db_server.OF_SIDE_COPY
-SOCKET = trial.socket_in(DIRECTORY)
+SERVER = PrivateServer(DIRECTORY)
+SOCKET = SERVER.socket
 # The copy itself, or a link to it on the share.
 ON_NODE = Path(db_server.SIDE_COPY)
 REMOVE = "`salt-run hadb.copy remove=True`"
@@ -31,7 +33,7 @@ _READ_ONLY = ("--read-only", "--transaction-read-only", "--loose-super-read-only
 
 def place_for(able: Recovery, route: Route, config: str) -> Path:
     """Return where the copy is to be. Raises Refused where its disk or its memory would be missed."""
-    if trial.is_running(DIRECTORY):
+    if SERVER.pids():
         raise Refused(f"a copy runs on this node already, at {SOCKET}", f"{REMOVE} first")
     spare, needed = memory.spare(config), _MEMORY[trial.flavour()]
     if spare < needed:
@@ -77,7 +79,7 @@ def exists() -> bool:
 
 def remove() -> None:
     """End the copy's server and remove its files."""
-    trial.discard(DIRECTORY)
+    SERVER.kill()
     shutil.rmtree(DIRECTORY, ignore_errors=True)
     if exists():
         shutil.rmtree(ON_NODE.resolve(), ignore_errors=True)

@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import re
-import signal
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
@@ -14,11 +11,12 @@ from hadb_core import files
 from hadb_core.backup import manifest
 from hadb_core.database import db_config, db_paths, db_server, db_sql, db_trial
 from hadb_core.effects import db_client
-from hadb_core.errors import CommandFailed
+from hadb_core.effects.private_server import PrivateServer
+from hadb_core.errors import CommandFailed, Unreadable
 from hadb_core.process import RunAll, run
 
 DIRECTORY = db_server.OF_BACKUPS
-SOCKET = f"{DIRECTORY}/mysqld.sock"
+SOCKET = PrivateServer(DIRECTORY).socket
 RELAY_LOG = "hadb-relay"
 # The server's account could not read the copy. What the site has set for a replica would change a replay.
 _LEFT_OUT = re.compile(
@@ -27,7 +25,6 @@ _LEFT_OUT = re.compile(
 )
 LIFETIME = 86400  # s, after which one that was left behind is ended
 _START = 600  # s; a large redo log takes its time
-_PAUSE = 0.2  # s
 _TABLES = (
     "SELECT JSON_OBJECT('database', TABLE_SCHEMA, 'name', TABLE_NAME, 'view', TABLE_TYPE = 'VIEW')"
     " FROM information_schema.TABLES"
@@ -37,7 +34,6 @@ PLACES = ("innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_dire
 """Settings that put a part of the instance elsewhere."""
 # These win over the option file. Nothing is run, logged or heard by others; all files are the copy's own.
 _ALONE = (
-    "--skip-networking",
     "--skip-log-bin",
     "--general-log=OFF",
     "--slow-query-log=OFF",
@@ -105,11 +101,6 @@ def flavour() -> str:
     return "mariadb" if db_client.which(db_server.NAMES).endswith("mariadbd") else "mysql"
 
 
-def socket_in(directory: str) -> str:
-    """Return the socket of the server that :func:`start` has started in a directory."""
-    return f"{directory}/mysqld.sock"
-
-
 @contextlib.contextmanager
 def serving(run_all: RunAll, copy: Path, config: str, pool: int = 0) -> Iterator[None]:
     """Run a server from a copy, at :data:`SOCKET`. It writes there, so never give it a finished backup.
@@ -128,7 +119,7 @@ def serving(run_all: RunAll, copy: Path, config: str, pool: int = 0) -> Iterator
         try:
             start(run_all, DIRECTORY, copy, config, options)
             yield
-            end(run_all)
+            end()
         finally:
             discard()
 
@@ -142,9 +133,6 @@ def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Seq
         # A server that starts empties this, and the live one has its temporary tables in its own.
         f"--tmpdir={copy}",
         "--user=root",
-        f"--socket={socket_in(directory)}",
-        f"--pid-file={directory}/mysqld.pid",
-        f"--log-error={directory}/error.log",
         *_ALONE,
         *_ALONE_OF[flavour()],
         *options,
@@ -160,44 +148,25 @@ def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Seq
         settings = db_trial.without(settings, name)
     Path(directory).mkdir(mode=0o700, exist_ok=True)
     files.replace(f"{directory}/my.cnf", settings)
+    private = PrivateServer(directory)
     # Where memory runs out, the kernel takes this server and not the live one.
-    limited = ["--exec", "/usr/bin/timeout", "--", str(LIFETIME), "choom", "-n", "1000", "--"]
-    run(run_all, [*_daemon(directory), "--start", "--background", "--make-pidfile", *limited, *server])
-    if not _answers(run_all, directory):
-        log = (files.read(f"{directory}/error.log") or "it wrote no log").splitlines()
+    private.start(run_all, [str(LIFETIME)], ["choom", "-n", "1000", "--", *server])
+    try:
+        private.wait(run_all, _START)
+    except (Unreadable, CommandFailed):
+        log = (files.read(private.log) or "it wrote no log").splitlines()
         said = [line.partition("[ERROR] ")[2] for line in log if "[ERROR] " in line] or log[-5:]
-        raise manifest.Damaged(f"no server starts from it: {manifest.some(said)}")
+        raise manifest.Damaged(f"no server starts from it: {manifest.some(said)}") from None
 
 
-def end(run_all: RunAll) -> None:
+def end() -> None:
     """Shut the server down cleanly."""
-    if guard := _guard(DIRECTORY):
-        run(
-            run_all,
-            ["start-stop-daemon", "--stop", "--oknodo", f"--pid={guard}", f"--retry=TERM/{_START}"],
-            timeout=None,
-        )
+    PrivateServer(DIRECTORY).stop(_START)
 
 
-def discard(directory: str = DIRECTORY) -> None:
-    """Kill the server, also one that a killed run has left. One that is still starting would ignore a TERM."""
-    if guard := _guard(directory):
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(os.getpgid(guard), signal.SIGKILL)
-
-
-def is_running(directory: str) -> bool:
-    """Return whether the server of a directory runs."""
-    return bool(_guard(directory))
-
-
-def _daemon(directory: str) -> list[str]:
-    return ["start-stop-daemon", f"--pidfile={directory}/guard.pid"]
-
-
-def _guard(directory: str) -> int:
-    pid = (files.read(f"{directory}/guard.pid") or "").strip()
-    return int(pid) if pid and socket_in(directory) in (files.read(f"/proc/{pid}/cmdline") or "") else 0
+def discard() -> None:
+    """Kill the server, also one that a killed run has left."""
+    PrivateServer(DIRECTORY).kill()
 
 
 def tables(run_all: RunAll, socket: str, *, views: bool = True) -> dict[str, list[str]]:
@@ -229,18 +198,3 @@ def answers(run_all: RunAll, sql: str) -> list[list[str]]:
     """Return the rows of statements that cannot answer in JSON, however long they take."""
     said = run(run_all, db_server.local_client(db_client.program(), SOCKET), stdin=sql, timeout=None).out
     return [line.split("\t") for line in said.splitlines()]
-
-
-def _answers(run_all: RunAll, directory: str) -> bool:
-    """Wait until the server answers, and return False when it has ended or takes for ever."""
-    deadline, socket = time.monotonic() + _START, socket_in(directory)
-    status = [*_daemon(directory), "--status"]
-    while not Path(socket).is_socket():
-        if time.monotonic() > deadline or run(run_all, status, answers=(0, 1, 3)).code:
-            return False
-        time.sleep(_PAUSE)
-    try:
-        db_client.execute(run_all, "DO 1;\n", socket)
-    except CommandFailed:
-        return False
-    return True

@@ -79,7 +79,7 @@ class Restore:
             self.warnings += self._replay.finish()
             if db_facts.flavour(about["server"]) == "mysql":
                 gtids.renew_mysql(self._run_all, self._draft)
-            trial.end(self._run_all)
+            trial.end()
             if db_facts.flavour(about["server"]) == "mariadb":
                 made = about.get("system_tables", about["server"])
                 files.replace(self._draft / db_facts.upgrade_file(made), made)

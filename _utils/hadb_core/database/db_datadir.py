@@ -74,12 +74,6 @@ def faults(datadir: str, mount_point: str) -> list[str]:
     ]
 
 
-def mounted(mountinfo: str, mount_point: str) -> bool:
-    """Return whether ``/proc/self/mountinfo`` has this mount point (field 5, blanks as ``\\040``)."""
-    wanted = posixpath.normpath(mount_point).replace("\\", "\\134").replace(" ", "\\040")
-    return any(line.split(" ")[4] == wanted for line in mountinfo.splitlines() if line.count(" ") > 4)
-
-
 def flavour_in(place: Place) -> str:
     """Return the flavour of the instance there, ``""`` if there is none."""
     for flavour, sign in SIGNS.items():

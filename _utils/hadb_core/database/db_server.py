@@ -7,8 +7,6 @@ import re
 # The temporary server's own place; only root and the server's group can enter it.
 DIRECTORY = "/run/hadb/database"
 SOCKET = f"{DIRECTORY}/mysqld.sock"
-PID_FILE = f"{DIRECTORY}/guard.pid"
-ERROR_LOG = f"{DIRECTORY}/error.log"
 OF_BACKUPS = "/run/hadb/backup"  # the same for the server that runs from a copy
 # And for the copy of `hadb.copy`, with its data directory.
 OF_SIDE_COPY, SIDE_COPY = "/run/hadb/copy", "/var/lib/hadb/copy"
@@ -77,30 +75,6 @@ def remote_client(program: str, host: str, port: int, seconds: int, sql: str) ->
         "--raw",
         "--skip-column-names",
         f"--execute={sql}",
-    ]
-
-
-def temporary(program: str, datadir: str, user: str, config: str) -> list[str]:
-    """Return the command line that starts a server in the background, without network, for a limited time."""
-    return [
-        "start-stop-daemon",
-        "--start",
-        "--background",
-        "--make-pidfile",
-        f"--pidfile={PID_FILE}",
-        "--exec",
-        "/usr/bin/timeout",
-        "--",
-        f"--kill-after={GRACE}",
-        str(LIFETIME),
-        program,
-        f"--defaults-file={config}",
-        f"--datadir={datadir}",
-        f"--user={user}",
-        "--skip-networking",
-        f"--socket={SOCKET}",
-        f"--pid-file={DIRECTORY}/mysqld.pid",
-        f"--log-error={ERROR_LOG}",
     ]
 
 

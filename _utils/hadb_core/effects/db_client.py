@@ -67,6 +67,29 @@ def datadir(run_all: RunAll, socket: str) -> str:
     return str(query(run_all, db_facts.DATADIR, socket)[0]["datadir"])
 
 
+def ping(run_all: RunAll, socket: str) -> str:
+    """Return the same, or ``""`` where no server listens. Raises where one answers with an error."""
+    try:
+        return datadir(run_all, socket) if Path(socket).exists() else ""
+    except CommandFailed as error:
+        if db_server.unreachable(error.err):
+            return ""
+        raise
+
+
+def reachable(
+    run_all: RunAll, host: str, port: int, account: str, password: str, timeout: int = 5, zone: str = ""
+) -> dict[str, Any]:
+    """Log in by TCP, and return what ``dbinstance.reachable`` does."""
+    argv = db_server.remote_client(program(), host, port, timeout, db_facts.client(zone))
+    login = db_sql.option_file("client", {"user": account, "password": password})
+    try:
+        done = run(run_all, argv, stdin=login, timeout=timeout + 10)
+    except CommandFailed as error:
+        return {"ok": False, "version": "", "error": (error.err or error.out).strip()}
+    return {"ok": True, "error": "", **db_facts.rows(done.out, argv[0])[0]}
+
+
 def set_online(socket: str) -> list[str]:
     """Return the settings that hadb has given a server since its start; the server does not say who did."""
     start, *names = (files.read(_SET_ONLINE) or "-").split()

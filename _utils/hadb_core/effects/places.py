@@ -9,7 +9,7 @@ import stat
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, mounts
 from hadb_core.database import db_apparmor
 from hadb_core.storage import storage_ready
 from hadb_core.storage.storage_volume import PACKAGE_DATADIR
@@ -17,6 +17,16 @@ from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 KERNEL = Path("/sys/kernel/security/apparmor")
 # What AppArmor does not load.
 _IGNORED = re.compile(r"^\.|\.dpkg-\w+$|\.(orig|rej)$|~$")
+
+
+def mount_table() -> list[mounts.Mount]:
+    """Return this node's mounts."""
+    return mounts.parse(files.text(mounts.FILE))
+
+
+def mounted(point: str) -> mounts.Mount | None:
+    """Return what is mounted at a directory, if anything."""
+    return mounts.at(mount_table(), point)
 
 
 def is_on_volume(datadir: Path) -> bool:

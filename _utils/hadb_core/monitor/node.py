@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files, notices
-from hadb_core.database import db_datadir
 from hadb_core.effects import places
 from hadb_core.monitor.reach import Reach
 
@@ -69,7 +68,7 @@ class Node:
 
     def is_mounted(self) -> bool:
         """Return whether it is mounted too."""
-        return self.has_volume() and db_datadir.mounted(files.text("/proc/self/mountinfo"), self.mount_point)
+        return self.has_volume() and bool(places.mounted(self.mount_point))
 
     def server(self) -> int:
         """Return what tells the cluster's server on this node from an earlier one; 0 where there is none.

@@ -18,7 +18,6 @@ _LOCAL_BUSES = frozenset({"usb", "ata"})
 _DISK = re.compile(r"sd[a-z]+|nvme\d+n\d+")
 _MAP = re.compile(r"mpath-(?P<wwid>.+)")
 _MAP_PARTITION = re.compile(r"part(?P<number>\d+)-mpath-(?P<wwid>.+)")
-_OCTAL = re.compile(r"\\([0-7]{3})")
 
 
 class Node(NamedTuple):
@@ -87,18 +86,6 @@ def listed(wwid: str | int | Iterable[str | int]) -> list[str]:
 def disks(nodes: Mapping[str, Node]) -> list[str]:
     """Return the kernel names of the whole disks, not of their partitions or what device-mapper builds on them."""
     return [node.name for node in nodes.values() if not node.partition and not node.dm_uuid and node.size]
-
-
-def parse_mountinfo(text: str) -> dict[str, list[str]]:
-    """Return the mount points by device number (``"253:0"``) from ``/proc/self/mountinfo`` (proc(5))."""
-    mounts: dict[str, list[str]] = {}
-    for line in text.splitlines():
-        fields = line.split(" ")
-        if len(fields) < 6 or " - " not in line:
-            raise Unreadable("/proc/self/mountinfo", "a line has too few fields", line)
-        point = _OCTAL.sub(lambda match: chr(int(match[1], 8)), fields[4])
-        mounts.setdefault(fields[2], []).append(point)
-    return mounts
 
 
 def group(

@@ -114,12 +114,6 @@ def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[F
         )
 
 
-def mounted_type(mounts: str, point: str) -> str:
-    """Return the type of the filesystem that ``/proc/self/mounts`` has at a mount point, ``""`` where there is none."""
-    rows = (line.split() for line in reversed(mounts.splitlines()))
-    return next((row[2] for row in rows if row[1] == point), "")
-
-
 def linked(point: str, target: str) -> Iterator[Finding]:
     """Yield what is wrong with an answer of :func:`hadb_core.effects.places.link`."""
     if target:

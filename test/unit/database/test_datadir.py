@@ -109,17 +109,6 @@ def test_refuses_a_data_directory_that_is_not_below_the_mount_point(datadir: str
         _plan(Place(True, None), datadir=datadir)
 
 
-def test_mount_points_are_read_from_mountinfo() -> None:
-    mountinfo = (
-        "22 1 98:0 / / rw,relatime shared:1 - ext4 /dev/root rw\n"
-        "41 22 252:1 / /dbmnt rw,noatime shared:27 - ext4 /dev/mapper/db--vg-db--vol rw\n"
-        "42 22 252:2 / /with\\040blank rw shared:28 - ext4 /dev/x rw\n"
-    )
-    assert db_datadir.mounted(mountinfo, "/dbmnt") and db_datadir.mounted(mountinfo, "/dbmnt/")
-    assert db_datadir.mounted(mountinfo, "/with blank")
-    assert not db_datadir.mounted(mountinfo, "/dbmnt/mysql") and not db_datadir.mounted(mountinfo, "/db")
-
-
 def test_the_draft_is_beside_the_data_directory_and_not_hidden() -> None:
     assert db_datadir.partial_of("/dbmnt/mysql/") == "/dbmnt/mysql.hadb-partial"
 
@@ -222,17 +211,6 @@ def test_which_directories_can_hold_an_instance(datadir: str, mount_point: str, 
 
 def test_the_draft_of_a_name_is_that_name_with_an_ending() -> None:
     assert db_datadir.partial_of("/dbmnt/X/") == db_datadir.partial_of("/dbmnt/X") == "/dbmnt/X.hadb-partial"
-
-
-def test_mount_points_are_the_fifth_field_of_a_whole_line_and_escaped() -> None:
-    line = "41 22 252:1 / {} rw - ext4 /dev/x rw\n"
-    assert db_datadir.mounted(line.format("/a\\134b\\040c"), "/a\\b c")
-    assert not db_datadir.mounted(line.format("/x"), "/") and not db_datadir.mounted(
-        "41 22 252:1 /\n\n", "/dbmnt"
-    )
-    assert db_datadir.mounted("41 22 252:1 / /dbmnt rw", "/dbmnt/.") and not db_datadir.mounted(
-        "41 22 252:1 / /dbmnt", "/dbmnt"
-    )
 
 
 @pytest.mark.parametrize(

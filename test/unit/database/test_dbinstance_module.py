@@ -14,7 +14,8 @@ import pytest
 from captured import FIXTURES, FLAVOURS
 
 from hadb_core.database import db_datadir, db_server
-from hadb_core.effects import db_client
+from hadb_core.effects import db_client, processes
+from hadb_core.effects.private_server import PrivateServer
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from refusal import refused
 from support import load
@@ -30,17 +31,11 @@ class Node:
         self.ran: list[list[str]] = []
         self.answers: dict[str, Any] = {}
         monkeypatch.setattr(db_client, "which", lambda names: f"/usr/sbin/{names[0]}")
-        for name, value in (
-            ("DIRECTORY", "run"),
-            ("SOCKET", "run/sock"),
-            ("PID_FILE", "run/pid"),
-            ("ERROR_LOG", "run/log"),
-        ):
-            monkeypatch.setattr(db_server, name, str(tmp_path / value))
+        monkeypatch.setattr(db_server, "DIRECTORY", str(tmp_path / "run"))
+        monkeypatch.setattr(db_server, "SOCKET", str(tmp_path / "run/mysqld.sock"))
         self.module = load(
             "_modules/dbinstance.py", salt={"cmd.run_all": self.run_all}, pillar={"a": {"b": "secret-1"}}
         )
-        monkeypatch.setattr(self.module.time, "sleep", lambda seconds: None)
 
     def run_all(self, argv: list[str], stdin: str | None = None, **_: Any) -> dict[str, Any]:
         self.ran.append(argv)
@@ -126,7 +121,7 @@ def test_mysql_s_root_gets_in_by_the_socket_before_the_instance_has_its_name(nod
 
 
 def serving(tmp_path: Path) -> tuple[int, str, str]:
-    (tmp_path / "run/sock").touch()
+    (tmp_path / "run/mysqld.sock").touch()
     return 0, "", ""
 
 
@@ -178,7 +173,7 @@ def test_a_server_that_runs_is_used(node, tmp_path):
 
 def test_no_second_server_beside_one_that_does_not_answer(node, tmp_path, monkeypatch):
     (tmp_path / "pid").write_text(f"{os.getpid()}\n")
-    monkeypatch.setattr(db_server, "NAMES", (node.module._name(os.getpid()),))
+    monkeypatch.setattr(db_server, "NAMES", (processes.name(os.getpid()),))
     with refused(
         Refused,
         "process {pid} of {tmp}/pid does not answer on /no.sock. What to do: it is starting, recovering or hung: wait, or see the error log",
@@ -196,14 +191,21 @@ def test_a_temporary_server_is_started_where_no_cluster_manages_one(node, tmp_pa
     }
     assert node.module.serve(str(tmp_path), "mariadb", "/no.sock", "/no.pid") == db_server.SOCKET
     argv = next(argv for argv in node.ran if argv[0] == "start-stop-daemon")
-    assert f"--user={ME}" in argv and "--skip-networking" in argv
+    place = db_server.DIRECTORY
+    assert argv == [
+        "start-stop-daemon", "--start", "--background", "--make-pidfile", f"--pidfile={place}/guard.pid",
+        "--exec", "/usr/bin/timeout", "--", "--kill-after=60", "1800",
+        "/usr/sbin/mariadbd", "--defaults-file=/etc/hadb/my.cnf", f"--datadir={tmp_path}", f"--user={ME}",
+        "--skip-networking", f"--socket={place}/mysqld.sock", f"--pid-file={place}/mysqld.pid",
+        f"--log-error={place}/error.log",
+    ]  # fmt: skip
 
 
 @pytest.mark.parametrize("log", ["InnoDB: corrupted\n", None])
 def test_a_temporary_server_that_ends_at_once_says_why(node, tmp_path, log):
     def dies(argv):
         if log:
-            (tmp_path / "run/log").write_text(log)
+            (tmp_path / "run/error.log").write_text(log)
         return 0, "", ""
 
     node.answers |= {"cibadmin": (102, "", ""), "start-stop-daemon": dies}
@@ -213,7 +215,7 @@ def test_a_temporary_server_that_ends_at_once_says_why(node, tmp_path, log):
 
 def test_a_temporary_server_that_never_answers_is_not_waited_for_for_ever(node, tmp_path, monkeypatch):
     def hangs(argv):
-        (tmp_path / "run/pid").write_text(str(os.getpid()))
+        (tmp_path / "run/guard.pid").write_text(str(os.getpid()))
         return 0, "", ""
 
     monkeypatch.setattr(node.module, "_SECONDS_TO_START", 0.05)
@@ -237,7 +239,7 @@ def test_the_temporary_server_is_ended_by_name_and_place(node, tmp_path, monkeyp
     )
     other = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(60)"])
     try:
-        while process.pid not in node.module._temporary():
+        while process.pid not in PrivateServer(db_server.DIRECTORY).pids():
             assert process.poll() is None
         node.module.release()
         assert process.wait() in (-signal.SIGTERM, 124, 128 + signal.SIGTERM) and other.poll() is None
@@ -252,16 +254,16 @@ def test_a_process_that_has_ended_has_no_name(node):
     process_id = process.pid
     while b"\nState:\tZ" not in Path(f"/proc/{process_id}/status").read_bytes():
         pass
-    assert node.module._name(process_id) == ""  # a zombie
+    assert processes.name(process_id) == ""  # a zombie
     process.wait()
-    assert node.module._name(process_id) == "" and node.module._here(process_id) is False
+    assert processes.name(process_id) == "" and processes._is_here(process_id) is False
 
 
 @pytest.mark.parametrize("text", ["", "x", None])
 def test_a_pid_file_without_a_number_names_nobody(node, tmp_path, text):
     if text is not None:
         (tmp_path / "pid").write_text(text)
-    assert node.module._pid_in(str(tmp_path / "pid")) == 0
+    assert processes.pid_in(str(tmp_path / "pid")) == 0
 
 
 @pytest.mark.parametrize("suite", sorted(FLAVOURS))

@@ -50,16 +50,9 @@ def test_no_command_line_can_carry_a_password() -> None:
     lines = [
         db_server.local_client("mariadb", "/s"),
         db_server.remote_client("mariadb", "10.20.0.50", 3306, 5, "SELECT 1"),
-        db_server.temporary("mariadbd", "/d/m", "mysql", "/c"),
         db_server.initialise("mysql", "/d", "mysql", "/c"),
     ]
     assert not [word for line in lines for word in line if "password" in word]
-
-
-def test_a_temporary_server_has_no_network_a_private_socket_and_an_end() -> None:
-    line = db_server.temporary("/usr/sbin/mariadbd", "/dbmnt/mysql", "mysql", "/etc/hadb/my.cnf")
-    assert "--skip-networking" in line and f"--socket={db_server.SOCKET}" in line
-    assert line[line.index("--") + 1 : line.index("/usr/sbin/mariadbd")] == ["--kill-after=60", "1800"]
 
 
 @pytest.mark.parametrize("pillar", [{}, {"a": {}}, {"a": {"b": ""}}, {"a": {"b": 5}}, {"a": "b"}])

@@ -22,16 +22,6 @@ def test_the_remote_client_takes_its_login_by_stdin_and_gives_up_in_time() -> No
     ]  # fmt: skip
 
 
-def test_a_temporary_server_runs_in_the_background_under_a_time_limit() -> None:
-    assert db_server.temporary("/usr/sbin/mariadbd", "/d/m", "mysql", "/c") == [
-        "start-stop-daemon", "--start", "--background", "--make-pidfile", "--pidfile=/run/hadb/database/guard.pid",
-        "--exec", "/usr/bin/timeout", "--", "--kill-after=60", "1800",
-        "/usr/sbin/mariadbd", "--defaults-file=/c", "--datadir=/d/m", "--user=mysql", "--skip-networking",
-        "--socket=/run/hadb/database/mysqld.sock", "--pid-file=/run/hadb/database/mysqld.pid",
-        "--log-error=/run/hadb/database/error.log",
-    ]  # fmt: skip
-
-
 def test_mysql_initialises_itself_without_a_password_that_a_log_would_show() -> None:
     assert db_server.initialise("mysql", "/d", "mysql", "/c") == [
         "mysqld", "--defaults-file=/c", "--initialize-insecure", "--user=mysql", "--datadir=/d",

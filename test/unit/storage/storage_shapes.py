@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from hadb_core import mounts
 from hadb_core.errors import Refused, Unreadable
 from hadb_core.plan import Plan
 from hadb_core.storage.block_devices import Node
@@ -122,3 +123,8 @@ class World:
     def lvcreate(self, vg: str, lv: str, size: str) -> None:
         assert self.vg
         self.vg["lvs"].append({"name": lv, "uuid": "lv-1", "size": 3 * GIB, "active": False, "begins": None})
+
+
+def mount_points(mountinfo: str) -> dict[str, list[str]]:
+    """Return the mount points by device number."""
+    return mounts.by_device(mounts.parse(mountinfo))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from storage_shapes import ONE, TWO, fixture, nodes
+from storage_shapes import ONE, TWO, fixture, mount_points, nodes
 
 from hadb_core.errors import Unreadable
 from hadb_core.storage import block_devices
@@ -62,7 +62,7 @@ def test_a_mounted_volume_on_top_is_told_as_holder_and_mount():
     lun = block_devices.group(mounted, UDEV_MULTIPATH, [ONE])[0]
     above = block_devices.holders(lun.family, mounted)
     assert [node.dm_name for node in above] == ["db--vg-db--vol"]
-    mounts = block_devices.parse_mountinfo(fixture("mountinfo-mounted.txt"))
+    mounts = mount_points(fixture("mountinfo-mounted.txt"))
     assert block_devices.used_by([*lun.family, *above], mounts, set()) == ["/dbmnt"]
 
 
@@ -78,7 +78,7 @@ def test_swap_counts_as_use():
 
 def test_mount_points_with_spaces_are_unescaped():
     line = r"36 35 98:0 / /mnt/a\040b rw,noatime - ext3 /dev/root rw"
-    assert block_devices.parse_mountinfo(line) == {"98:0": ["/mnt/a b"]}
+    assert mount_points(line) == {"98:0": ["/mnt/a b"]}
 
 
 @pytest.mark.parametrize("text", ["", "E: nothing\n"])
@@ -89,4 +89,4 @@ def test_an_empty_udev_database_is_unreadable_not_a_node_without_disks(text):
 
 def test_a_garbled_mountinfo_is_unreadable():
     with pytest.raises(Unreadable):
-        block_devices.parse_mountinfo("36 35\n")
+        mount_points("36 35\n")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 from inline_snapshot import snapshot
-from storage_shapes import ONE, fixture, garbled, nodes
+from storage_shapes import ONE, fixture, garbled, mount_points, nodes
 
 from hadb_core.storage import block_devices
 from hadb_core.storage.block_devices import Node
@@ -66,12 +66,12 @@ def test_the_whole_disks_are_neither_partitions_nor_maps_nor_empty_drives():
 
 def test_a_device_that_is_mounted_twice_has_both_mount_points_in_order():
     text = "36 35 98:0 / /srv rw - ext4 /dev/a rw\n37 35 98:0 / /a\u00a0b rw shared:1 - ext4 /dev/a rw\n"
-    assert block_devices.parse_mountinfo(text) == {"98:0": ["/srv", "/a\u00a0b"]}
+    assert mount_points(text) == {"98:0": ["/srv", "/a\u00a0b"]}
 
 
 @pytest.mark.parametrize("line", ["36 35 - x", "36 35 98:0 / /srv rw,noatime ext4 /dev/a rw"])
 def test_a_garbled_line_of_mountinfo_is_told(line):
-    assert garbled(lambda: block_devices.parse_mountinfo(line)) == (
+    assert garbled(lambda: mount_points(line)) == (
         "/proc/self/mountinfo",
         "a line has too few fields",
         line,

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import facts
 import pytest
-from storage_shapes import ONE, fixture, nodes
+from storage_shapes import ONE, fixture, mount_points, nodes
 
 from hadb_core import files
 from hadb_core.effects import lun_content
 from hadb_core.errors import CommandFailed, HadbError, Refused, Unreadable
 from hadb_core.storage import block_lun
-from hadb_core.storage.block_devices import disks, parse_mountinfo
+from hadb_core.storage.block_devices import disks
 from refusal import refused
 from support import load
 
@@ -66,7 +66,7 @@ def node(monkeypatch, tmp_path):
 
     module = load("_modules/halvm.py", salt={"cmd.run_all": run_all})
     monkeypatch.setattr(module, "nodes", lambda: nodes("nodes-multipath.json"))
-    monkeypatch.setattr(module, "_mounts", lambda: parse_mountinfo(fixture("mountinfo.txt")))
+    monkeypatch.setattr(module, "_mounts", lambda: mount_points(fixture("mountinfo.txt")))
     monkeypatch.setattr(module, "_swaps", set)
     monkeypatch.setattr(lun_content, "_readable", lambda *_: None)
     monkeypatch.setattr(module.salt.utils.path, "which", lambda program: f"/sbin/{program}")
@@ -99,7 +99,7 @@ def test_without_lvm2_the_group_of_a_physical_volume_is_unknown(node, monkeypatc
 
 def test_a_mounted_lun_is_not_flushed_and_tells_who_uses_it(node, monkeypatch):
     monkeypatch.setattr(node, "nodes", lambda: nodes("nodes-mounted.json"))
-    monkeypatch.setattr(node, "_mounts", lambda: parse_mountinfo(fixture("mountinfo-mounted.txt")))
+    monkeypatch.setattr(node, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
     for argv in [argv for argv in node.answers if argv[0] == "blockdev"]:
         del node.answers[argv]
     lun = node.luns([ONE])[0]
@@ -239,7 +239,7 @@ def test_a_volume_that_has_grown_over_another_lun_is_read_as_far_as_the_first_on
 
 def test_an_active_volume_is_read_by_itself(node, monkeypatch):
     monkeypatch.setattr(node, "nodes", lambda: nodes("nodes-mounted.json"))
-    monkeypatch.setattr(node, "_mounts", lambda: parse_mountinfo(fixture("mountinfo-mounted.txt")))
+    monkeypatch.setattr(node, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
     node.answers[
         "blkid",
         "--probe",
@@ -359,7 +359,7 @@ def test_what_is_mounted_at_a_directory_is_told(node):
 
 def test_the_groups_in_use_are_told(node, monkeypatch):
     monkeypatch.setattr(node, "nodes", lambda: nodes("nodes-mounted.json"))
-    monkeypatch.setattr(node, "_mounts", lambda: parse_mountinfo(fixture("mountinfo-mounted.txt")))
+    monkeypatch.setattr(node, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
     assert node.vgs_in_use() == {"db-vg": ["db-vol"]}
 
 
