@@ -1,16 +1,15 @@
 """Ask and steer the Corosync that runs on this node, as ``corosync.status``, ``corosync.reload``, ..."""
 
 import hashlib
-import socket
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import salt.utils.path
 
-from hadb_core.corosync import corosync_conf, corosync_plan, corosync_ready, corosync_runtime
+from hadb_core.checks import fresh, heartbeat
+from hadb_core.corosync import corosync_conf, corosync_plan, corosync_runtime
 from hadb_core.errors import CommandFailed, Refused, Unreadable
-from hadb_core.pillar import interfaces
 from hadb_core.process import Result, run
 
 __virtualname__ = "corosync"
@@ -198,16 +197,7 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
 
         salt-call corosync.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    membership = __salt__["corosync.membership"]()
-    if not membership["running"]:
-        return []
-    here = socket.gethostname()
-    peer = next(name for name in document["nodes"] if name != here)
-    names = corosync_ready.interfaces(interfaces.heartbeat(document, here))
-    return [
-        one.returned()
-        for one in corosync_ready.unfit(membership, __salt__["corosync.pending"](), names, peer)
-    ]
+    return fresh.findings(__salt__["cmd.run_all"], document, only=heartbeat)
 
 
 def saved() -> dict[str, str | None]:

@@ -6,25 +6,18 @@ Everything here is about one node and safe on any node at any time. The database
 
 from __future__ import annotations
 
-import contextlib
-import datetime
-import grp
 import hashlib
 import pathlib
-import pwd
-import time
-from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.database import db_config, db_content, db_directories, db_facts, db_fitness, db_node
-from hadb_core.effects import db_client, expiry, places, server_paths
-from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
-from hadb_core.findings import Finding, finding
+from hadb_core.checks import fresh, server
+from hadb_core.database import db_config, db_node
+from hadb_core.effects import accounts, expiry, places, server_paths
+from hadb_core.errors import Unreadable
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, started_by
-from hadb_core.status import readiness
 
 __virtualname__ = "dbnode"
 
@@ -51,14 +44,7 @@ def identities(wanted: dict[str, Any] | None = None) -> dict[str, Any]:
 
         salt 'db*' dbnode.identities
     """
-    users, groups = pwd.getpwall(), grp.getgrall()
-    if wanted:
-        users += [*_found(pwd.getpwnam, wanted["name"]), *_found(pwd.getpwuid, wanted["uid"])]
-        groups += [*_found(grp.getgrnam, wanted["group"]), *_found(grp.getgrgid, wanted["gid"])]
-    return {
-        "users": {user.pw_name: (user.pw_uid, user.pw_gid) for user in users},
-        "groups": {group.gr_name: group.gr_gid for group in groups},
-    }
+    return accounts.identities(wanted, everyone=True)
 
 
 def group_add(name: str, gid: int) -> None:
@@ -227,13 +213,6 @@ def write(path: str, text: str) -> None:
     files.replace(path, text)
 
 
-def _found(look_up: Callable[[Any], Any], key: str | int) -> list[Any]:
-    try:
-        return [look_up(key)]
-    except KeyError:
-        return []
-
-
 def _masked(unit: str) -> bool:
     link = _UNITS / unit
     return link.is_symlink() and str(link.readlink()) == "/dev/null"
@@ -267,29 +246,7 @@ def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
 
         salt-call dbnode.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    database = document["database"]
-    try:
-        db_client.server(database["flavour"], database["binary"])
-    except NotReady as error:
-        return [finding("server-unstartable", error.reason, error.remedy).returned()]
-    mount_point = document["storage"]["filesystem"]["mount_point"]
-    settings = server_paths.configured(database["config_file"])
-    written = db_directories.local(settings, mount_point)
-    found = [
-        *_config(database, mount_point),
-        *db_directories.taken(written, server_paths.entries(written), database["user"]["name"]),
-        *_account(database["user"]),
-        *db_fitness.confined(
-            database,
-            document["backup"].get("directory", ""),
-            __salt__["dbnode.apparmor_facts"](database["flavour"], database["binary"]),
-            settings,
-        ),
-        *_port(database),
-        *_running(document),
-        *_collation(database),
-    ]
-    return [one.returned() for one in found]
+    return fresh.findings(__salt__["cmd.run_all"], document, __pillar__, only=server)
 
 
 def certificates(config: str) -> dict[str, str]:
@@ -311,86 +268,6 @@ def certificates(config: str) -> dict[str, str]:
         for name, path in expiry.files_of(server_paths.configured(config)).items()
         if path.is_file()
     }
-
-
-def _config(database: dict[str, Any], mount_point: str) -> Iterator[Finding]:
-    path = database["config_file"]
-    text = files.read(path)
-    if text is None:
-        yield finding(
-            "server-unstartable",
-            f"option file {path} is missing",
-            "run `state.apply hadb.database` on this node",
-        )
-        return
-    if database["user"]["name"] not in __salt__["dbnode.identities"](database["user"])["users"]:
-        return  # as nobody else can it be asked
-    found = __salt__["dbtrial.faults"](
-        text,
-        database["flavour"],
-        database["binary"],
-        database["settings"],
-        start=False,
-        mount_point=mount_point,
-    )
-    for fault in found:
-        yield finding(
-            "server-unstartable", fault, "correct the pillar, then run `state.apply hadb` on this node"
-        )
-    settings, utc = db_config.of_server(text), datetime.timezone.utc
-    if first := expiry.first_end(__salt__["cmd.run_all"], expiry.read(settings)):
-        name, ends = first[0], datetime.datetime.fromtimestamp(first[1], utc)
-        yield from db_fitness.certificate(name, settings[name], ends, datetime.datetime.now(utc))
-
-
-def _account(user: dict[str, Any]) -> Iterator[Finding]:
-    there = __salt__["dbnode.identities"](user)
-    wanted = db_node.Identity(user["name"], user["group"], user["uid"], user["gid"], user["home"])
-    try:
-        if db_node.plan_identity(there["users"], there["groups"], wanted):
-            yield finding(
-                "server-unstartable",
-                f"user {wanted.name} is missing",
-                "run `state.apply hadb.database` on this node",
-            )
-    except Refused as error:
-        yield finding("server-unstartable", error.reason, error.remedy)
-
-
-def _port(database: dict[str, Any]) -> Iterator[Finding]:
-    # Where the instance is, its own server listens.
-    if places.has_instance(Path(database["datadir"])):
-        return
-    taken = readiness.port_taken(database["port"])
-    if not taken:
-        return
-    if __salt__["dbinstance.ping"](database["socket"]):
-        yield db_fitness.removed(database["datadir"])
-    else:
-        yield from taken
-
-
-def _running(document: dict[str, Any]) -> Iterator[Finding]:
-    """Compare with the database that runs, here or on the other node; where none runs there is nothing to compare with."""
-    login = db_fitness.login(document)
-    there: dict[str, Any] = __salt__["dbinstance.reachable"](*login, timeout=2) if login else {"ok": False}
-    if there["ok"]:
-        # The client is of the same release; a process with the server's name would look like a second server.
-        installed = run(__salt__["cmd.run_all"], [db_client.program(), "--version"]).out
-        yield from db_fitness.other_release(installed, there["version"])
-        time.tzset()  # a minion goes on with the zone that it began with
-        yield from db_fitness.other_clock(time.localtime().tm_gmtoff, there)
-
-
-def _collation(database: dict[str, Any]) -> Iterator[Finding]:
-    if database["flavour"] == "mariadb" and places.socket_made(database["socket"]):
-        # A server that does not answer is another finding.
-        with contextlib.suppress(CommandFailed):
-            rows = db_client.query(
-                __salt__["cmd.run_all"], db_facts.COLLATIONS["mariadb"], database["socket"]
-            )
-            facts = db_facts.content("mariadb", rows, lambda *_: None)
-            yield from (finding("collation", remark, "") for remark in db_content.collations(facts))
 
 
 def _certificate(path: str) -> Any:

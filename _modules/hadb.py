@@ -20,7 +20,7 @@ from hadb_core.errors import Refused
 from hadb_core.orch import first_look
 from hadb_core.orch.duty import duty as decide_duty
 from hadb_core.pillar import document as documents
-from hadb_core.pillar import document_faults
+from hadb_core.pillar import document_faults, services
 from hadb_core.pillar import interfaces as named_interfaces
 from hadb_core.process import runner
 from hadb_core.storage import lvm_report
@@ -155,8 +155,25 @@ def interfaces():
         salt 'db*' hadb.interfaces
     """
     settings = _document()
-    here = next((name for name, node in settings["nodes"].items() if node.get("minion_id", name) == __grains__["id"]), "")
-    return named_interfaces.own(settings, here)
+    return named_interfaces.own(settings, _own_name(settings))
+
+
+def _own_name(settings):
+    return next((name for name, minion in documents.minion_ids(settings).items() if minion == __grains__["id"]), "")
+
+
+def service_settings():
+    """
+    Return the settings of hadb's services on this node, as ``state.apply hadb`` writes them to ``/etc/hadb/monitor.json``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 hadb.service_settings
+    """
+    settings = document()
+    return services.settings(settings, _own_name(settings))
 
 
 def faults():

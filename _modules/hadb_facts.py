@@ -18,24 +18,22 @@ import salt.utils.path
 import salt.version
 
 from hadb_core import VERSION, files, notices
+from hadb_core.checks import fresh
 from hadb_core.database import db_config, db_paths, db_tls
 from hadb_core.effects import attributes, ports, server_paths
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
-from hadb_core.findings import Finding, finding
+from hadb_core.findings import DIGEST
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
 from hadb_core.process import runner
-from hadb_core.status import readiness
 from hadb_core.storage import reservation
 
 __virtualname__ = "hadb"
 
 Settings = Mapping[str, Any]
 
-# The modules that judge whether this node could take over; BMCs and links have the proofs "fencing" and "membership".
-_UNFIT = ("pacemaker", "halvm", "dbnode")
 _LEGACY_TABLES = ("/proc/net/ip_tables_names", "/proc/net/ip6_tables_names")
 _UFW = "/etc/ufw/ufw.conf"
 _FENCED = "/var/lib/hadb/fenced"
@@ -57,7 +55,8 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
     pillar
         What counts besides the minion's own for this job, as for ``state.apply``.
 
-    Each topic's value is its facts, or ``{"error": text}`` when it could not be read.
+    Each topic's value is its facts, or ``{"error": text}`` when it could not be read. ``digest`` is added: the
+    fingerprint of the pillar that they were read by.
 
     CLI Example:
 
@@ -75,7 +74,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
         settings = __salt__["hadb.document"]()
         if not settings.get("nodes"):
             raise Refused(__salt__["hadb.faults"]()[0])
-        return {topic: _gather(topic, settings) for topic in topics}
+        return {**{topic: _gather(topic, settings) for topic in topics}, DIGEST: documents.digest(settings)}
 
 
 def answering(addresses: list[str]) -> dict[str, str | None]:
@@ -298,41 +297,6 @@ def _reservations(settings: Settings) -> dict[str, Any]:
     return {wwid: {**__salt__["halvm.reservations"](wwid), "paths": paths} for wwid, paths in seen.items()}
 
 
-def _unfit(settings: Settings) -> list[dict[str, Any]]:
-    """Join what the modules say that keeps this node from taking over; one that cannot tell is a warning."""
-    found: list[dict[str, Any]] = []
-    for name in _UNFIT:
-        try:
-            found += __salt__[f"{name}.unfit"](settings)
-        except Exception as error:  # one question that fails must not hide the answers to the others
-            found.append(finding("check-failed", f"{name}.unfit cannot tell: {error}", "").returned())
-    if all(one.get("warning") for one in found):
-        found += [one.returned() for one in _own_word(settings)]
-    return found
-
-
-def _own_word(settings: Settings) -> list[Finding]:
-    """Run the monitor's readiness checks on a passive node, and add what only the monitor can measure."""
-    storage, run_all = settings["storage"], __salt__["cmd.run_all"]
-    if (
-        not pathlib.Path(notices.OF_SERVICE).exists()
-        or pathlib.Path("/dev", storage["vg"], storage["lv"]).exists()
-    ):
-        return []
-    called = __salt__["hadb.interfaces"]()
-    needs = readiness.Needs(
-        storage["vg"],
-        storage["filesystem"]["mount_point"],
-        settings["database"],
-        settings["backup"].get("directory", ""),
-        tuple(sorted({called[vip["interface"]] for vip in settings["vips"].values()})),
-    )
-    measured = notices.read(attributes.asked(run_all, notices.FITNESS))
-    return readiness.Readiness(run_all, needs).findings() or [
-        one for one in measured if one.code in notices.MEASURED
-    ]
-
-
 def _settings(settings: Settings) -> list[str]:
     found: list[str] = __salt__["dbtrial.of_pillar"](settings)
     if "tls" in settings["database"]:
@@ -359,7 +323,7 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "reservations": _reservations,
     "sbd": lambda settings: __salt__["sbd.status"](settings),
     "takeover": lambda settings: __salt__["pacemaker.takeover"](),
-    "unfit": _unfit,
+    "unfit": lambda settings: fresh.findings(__salt__["cmd.run_all"], settings, __pillar__),
     "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),
     "backup": _backup,
     "feature_set": _feature_set,

@@ -96,8 +96,8 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
         As for ``hadb.facts`` and ``hadb_master.ask``.
 
     A node that cannot tell has the one topic ``minion``: ``{"error": why, "remedy": what to do}``, with the ``code``
-    ``minion-silent`` where no answer came. One whose function
-    fails may only have older modules, or none: it gets the master's, and is asked again.
+    ``minion-silent`` where no answer came. One whose function fails may only have older modules, or none. It gets
+    the master's modules and pillar and is asked again, and so is one with an older pillar, unless the master's is invalid.
 
     CLI Example:
 
@@ -113,12 +113,18 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
     given = {key: value for key, value in __salt__["hadb.this_run"]().items() if key == "pillar"} or None
     answered = ask("hadb.facts", [topics], given, quick=quick)
     broken = [node for node, why in answered["failed"].items() if not why["silent"]]
-    if broken:
-        again = {node: minion for node, minion in _nodes().items() if node in broken}
-        if _synced(again)["changes"]:
-            second = ask("hadb.facts", [topics], given, nodes=again, quick=quick)
-            answered["found"].update(second["found"])
-            answered["failed"] = {**answered["failed"], **second["failed"]}
+    document = __salt__["hadb.document"]()
+    behind = [
+        node for node, known in answered["found"].items() if first_look.has_other_pillar(known, document)
+    ]
+    # A pillar that is half edited stays on the master.
+    refresh = bool(broken or behind) and not __salt__["hadb.faults"]()
+    if broken or refresh:
+        again = {node: minion for node, minion in _nodes().items() if node in (*broken, *behind)}
+        _synced(again, refresh)
+        second = ask("hadb.facts", [topics], given, nodes=again, quick=quick)
+        answered["found"].update(second["found"])
+        answered["failed"] = {**answered["failed"], **second["failed"]}
     failed = {
         node: {
             MINION: {

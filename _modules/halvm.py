@@ -3,7 +3,6 @@
 Every reader returns data or raises: what cannot be read is never reported as absent.
 """
 
-import errno
 import os
 from collections.abc import Mapping
 from pathlib import Path
@@ -12,20 +11,17 @@ from typing import Any
 import salt.utils.path
 
 from hadb_core import files, mounts, resources
-from hadb_core.effects import lun_content, places
-from hadb_core.errors import CommandFailed, HadbError, Refused, Unreadable
+from hadb_core.checks import fresh, storage
+from hadb_core.effects import block, lun_content, places
+from hadb_core.errors import HadbError, Refused, Unreadable
 from hadb_core.process import naming_version, runner
-from hadb_core.storage import block_devices, block_lun, lvm_config, lvm_report, lvm_site, storage_ready
+from hadb_core.storage import block_devices, block_lun, lvm_config, lvm_report
 
 __virtualname__ = "halvm"
 
 _CIB_FILE = resources.CIB_FILE
-_BLOCK = "/sys/class/block"
 # How often devices may come or go while they are read before that counts as a fault.
 _CHANGES = 5
-# s: LVM reads the LUNs; a path that hangs is not waited for.
-_PATIENCE = 20
-_FILESYSTEMS = "/sys/fs/ext4"
 _run = runner(lambda: __salt__)
 
 
@@ -35,10 +31,6 @@ def __virtual__():
 
 def _lvm(*argv):
     return _run(*argv, env=lvm_report.ENV)
-
-
-def _stripped(path):
-    return (files.read(path) or "").strip()
 
 
 def nodes():
@@ -53,34 +45,7 @@ def nodes():
 
         salt '*' halvm.nodes
     """
-    found = {}
-    for entry in sorted(Path(_BLOCK).iterdir()):
-        try:
-            node = _node(entry)
-        except OSError as error:
-            # What sysfs answers while a device goes away.
-            if error.errno not in (errno.ENOENT, errno.ENODEV, errno.EINVAL):
-                raise
-            continue
-        if node:
-            found[node.name] = node
-    return found
-
-
-def _node(entry):
-    size, dev = _stripped(entry / "size"), _stripped(entry / "dev")
-    if not (size and dev):
-        return None
-    # With hundreds of paths each file that is not asked for counts.
-    mapped = entry.name.startswith("dm-")
-    number = 0 if mapped else int(_stripped(entry / "partition") or 0)
-    holders = entry / "holders"
-    return block_devices.Node(
-        name=entry.name, dev=dev, size=int(size) * 512, partition=number,
-        parent=entry.resolve().parent.name if number else "",
-        holders=tuple(sorted(one.name for one in holders.iterdir())) if holders.is_dir() else (),
-        dm_name=_stripped(entry / "dm/name") if mapped else "", dm_uuid=_stripped(entry / "dm/uuid") if mapped else "",
-    )
+    return block.nodes()
 
 
 def _settled(read):
@@ -131,7 +96,7 @@ def luns(wwids=None):
     with naming_version(__salt__["cmd.run_all"]):
         found = _settled(lambda known: [
             {**_identity(shape), **content}
-            for shape, content in lun_content.read(__salt__["cmd.run_all"], _shapes(known, wwids), known, _mounts(), _swaps())
+            for shape, content in lun_content.read(__salt__["cmd.run_all"], block.shapes(__salt__["cmd.run_all"], known, wwids), known, _mounts(), _swaps())
         ])
         if any(one["type"] == "LVM2_member" for lun in found for one in lun["signatures"]):
             groups = report()
@@ -156,18 +121,7 @@ def paths(wwids=None):
         salt '*' halvm.paths
     """
     with naming_version(__salt__["cmd.run_all"]):
-        return [_identity(shape) for shape in _shapes(nodes(), wwids)]
-
-
-def _shapes(known, wwids):
-    disks = block_devices.disks(known)
-    # Not --export-db: it tells of every terminal and network card too, 2.6 s in the lab where this takes 0.1 s. 1: a disk is gone.
-    told = _run("udevadm", "info", "--query=all", *(f"{_BLOCK}/{name}" for name in disks), answers=(0, 1))
-    udev = block_devices.parse_udev(told.out)
-    silent = [name for name in disks if name not in udev and Path(_BLOCK, name).exists()]
-    if silent:
-        raise Unreadable("udevadm", f"it does not report {', '.join(silent)}: {told.err}")
-    return block_devices.group(known, udev, None if wwids is None else block_devices.listed(wwids))
+        return [_identity(shape) for shape in block.shapes(__salt__["cmd.run_all"], nodes(), wwids)]
 
 
 def _identity(shape):
@@ -355,7 +309,7 @@ def unfit(document: Mapping[str, Any]) -> list[dict[str, Any]]:
 
         salt-call halvm.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    return [one.returned() for one in storage_ready.unfit(document, readiness(document))]
+    return fresh.findings(__salt__["cmd.run_all"], document, only=storage)
 
 
 def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
@@ -381,79 +335,4 @@ def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
 
         salt-call halvm.readiness "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    storage = document["storage"]
-    point = storage["filesystem"]["mount_point"]
-    luns = _luns([lun["wwid"] for lun in storage["luns"]])
-    alive = len(luns) == len(storage["luns"]) and all(
-        "running" in lun["paths"].values() for lun in luns.values()
-    )
-    owned = alive and __salt__["halvm.managed_by_cluster"](storage["vg"], point)
-    nodes = list(__salt__["halvm.nodes"]().values())
-    volume = next(
-        (node for node in nodes if node.dm_name == lvm_report.dm_name(storage["vg"], storage["lv"])), None
-    )
-    there, ours = __salt__["halvm.occupant"](point), volume.dev if volume else ""
-    mounted = bool(there) and there == ours
-    return {
-        "luns": luns,
-        "volume": _group(storage) if owned else None,
-        "mount_point": {
-            "foreign": "" if mounted else next((node.path for node in nodes if node.dev == there), there),
-            "link": places.link(point),
-            "entries": [] if there else __salt__["hastorage.directory"](point)["entries"],
-        },
-        "type": places.mounted(point).type if mounted else "",
-        "space": places.space(["/", "/var", *([point] if mounted else [])]),
-        "errors": int(files.read(Path(_FILESYSTEMS, volume.name, "errors_count")) or 0)
-        if mounted and volume
-        else 0,
-    }
-
-
-def _luns(wwids: list[str]) -> dict[str, Any]:
-    seen = __salt__["halvm.paths"](wwids)
-    checked = _checked() if any(lun["multipath"] for lun in seen) else {}
-    return {
-        lun["wwid"]: {
-            "paths": {name: checked.get(name) or _state(name) for name in lun["paths"]},
-            "multipath": lun["multipath"],
-        }
-        for lun in seen
-    }
-
-
-def _checked() -> dict[str, str]:
-    """Return the paths that multipathd found dead: it notices before the kernel does."""
-    try:
-        said = _run("multipathd", "show", "paths", "raw", "format", "%d %T", timeout=_PATIENCE).out
-    except CommandFailed:
-        return {}  # it does not run or is busy; the kernel's own word counts
-    return storage_ready.dead_paths(said)
-
-
-def _state(disk: str) -> str:
-    # Only SCSI disks have one.
-    return (files.read(f"/sys/class/block/{disk}/device/state") or "running").strip()
-
-
-def _group(storage: Mapping[str, Any]) -> dict[str, Any]:
-    argv = (
-        "lvm",
-        "vgs",
-        "--foreign",
-        "--reportformat",
-        "json",
-        "-o",
-        "vg_name,vg_systemid,vg_missing_pv_count",
-    )
-    group = storage_ready.parse_group(_run(*argv, env=lvm_report.ENV, timeout=_PATIENCE).out, storage["vg"])
-    return {**group, "hidden": "" if group["exists"] else _hidden(storage)}
-
-
-def _hidden(storage: Mapping[str, Any]) -> str:
-    wwids = [lun["wwid"] for lun in storage["luns"]] if storage["multipath"]["manage"] else []
-    try:
-        lvm_site.check(__salt__["hastorage.lvm_site"]()["lists"], wwids, storage["vg"])
-    except Refused as error:
-        return str(error)
-    return ""
+    return storage.readiness(fresh.node(__salt__["cmd.run_all"], document))

@@ -9,6 +9,7 @@ from pathlib import Path
 import salt.utils.path
 
 from hadb_core import MANAGED, files
+from hadb_core.effects import block, places
 from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import CommandFailed, HadbError, NotStarted, Refused
 from hadb_core.process import runner
@@ -19,9 +20,7 @@ from hadb_core.storage import (
     multipath_carried,
     multipath_site,
     reservation,
-    storage_volume,
 )
-from hadb_core.storage import lvm_site as lvm_site_config
 
 __virtualname__ = "hastorage"
 
@@ -73,10 +72,8 @@ def directory(path):
         salt '*' hastorage.directory /dbmnt
     """
     place = Path(path)
-    exists, mounted = place.exists(), place.is_mount()
-    entries = {entry.name: entry.is_dir() for entry in place.iterdir()} if exists and not mounted else {}
-    return {"exists": exists, "mounted": mounted, "resolved": str(place.resolve()),
-            "entries": storage_volume.hidden(str(path), entries)}
+    return {"exists": place.exists(), "mounted": place.is_mount(), "resolved": str(place.resolve()),
+            "entries": places.hidden(str(path))}
 
 
 def make_directory(path):
@@ -160,12 +157,9 @@ def lvm_site(path="/etc/lvm/lvm.conf"):
     """
     if salt.utils.path.which("lvmconfig") is None:
         return {"lists": {}, "devices_file": True}
-    with tempfile.TemporaryDirectory(prefix="hadb-lvm-") as directory:
-        Path(directory, "lvm.conf").write_text(files.read(path) or "", encoding="utf-8")
-        said = _run("lvmconfig", env={**lvm_report.ENV, "LVM_SYSTEM_DIR": directory}).out
     # Both came with LVM 2.03.12.
     knows = lvm_report.knows_autoactivation(_run("lvm", "version", env=lvm_report.ENV).out)
-    return {"lists": lvm_site_config.parse(said), "devices_file": knows}
+    return {"lists": block.lvm_lists(__salt__["cmd.run_all"], path), "devices_file": knows}
 
 
 def write_lvmlocal(path, content):

@@ -23,6 +23,7 @@ from typing import Any
 import salt.utils.path
 
 from hadb_core import arguments
+from hadb_core.checks import table
 from hadb_core.effects import redfish
 from hadb_core.errors import CommandFailed, HadbError, Invalid, NotProven, Refused
 from hadb_core.fencing import ipmi_access, ipmi_answers, ipmi_passwords
@@ -474,7 +475,7 @@ def access(address: str) -> dict[str, Any]:
         "local": local_address(),
     }
     faults = [
-        one.returned() | ({"for": one.node} if one.node else {})
+        table.returned(one) | ({"for": one.node} if one.node else {})
         for one in ipmi_access.faults(here, peer, bmcs, found)
     ]
     return {"power": login["power"] or "unknown", "faults": faults}

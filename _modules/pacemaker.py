@@ -16,7 +16,6 @@ import salt.utils.path
 from hadb_core import arguments
 from hadb_core.effects import cluster
 from hadb_core.errors import CommandFailed, HadbError, Invalid, NotReady, Refused
-from hadb_core.findings import WARNING
 from hadb_core.pacemaker import (
     cib_agents,
     cib_change,
@@ -27,6 +26,7 @@ from hadb_core.pacemaker import (
     cib_wanted,
 )
 from hadb_core.pacemaker.cib_facts import secrets, shown_all
+from hadb_core.pacemaker.cib_objections import IN_FORCE
 from hadb_core.process import run
 from hadb_core.resources import CIB_FILE, GROUP
 
@@ -182,7 +182,7 @@ def objections(document):
         salt db1 pacemaker.objections "$(cat document.json)"
     """
     found = cib_plan.objections(_live()[0], cib_wanted.wanted(document))
-    return [{"found": one.found, "remedy": one.remedy} for one in found if one.severity != WARNING]
+    return [{"found": one.found, "remedy": one.remedy} for one in found if one.code != IN_FORCE]
 
 
 def simulate(document=None, standby=None, online=None, lost=None, move=None, ban=None, resource=GROUP, maintenance=None):

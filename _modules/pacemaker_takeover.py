@@ -2,29 +2,20 @@
 
 from __future__ import annotations
 
-import socket
-import time
-import xml.etree.ElementTree as ET
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
-from hadb_core.effects import cluster
-from hadb_core.errors import HadbError
-from hadb_core.findings import Finding, finding
-from hadb_core.pacemaker import cib_agents, cib_change, cib_devices, cib_merge, cib_plan
+from hadb_core.checks import fresh, pacemaker, table
+from hadb_core.findings import Finding
+from hadb_core.pacemaker import cib_agents, cib_devices
 from hadb_core.pillar import document as documents
 from hadb_core.process import runner, without
-from hadb_core.resources import CIB_FILE, GROUP
+from hadb_core.resources import GROUP
 from hadb_core.status import forecast, local
 
 __virtualname__ = "pacemaker"
 __salt__: Mapping[str, Any]
 
-# Where Pacemaker saves the CIB, which it does within a second of a change.
-_SAVED = Path(CIB_FILE)
-_LOOKS = 6
-_PAUSE = 0.3
 _run = runner(lambda: __salt__)
 
 
@@ -76,7 +67,7 @@ def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
     Internal. Return why Pacemaker could not run the database on this node if the other one were lost now.
 
     document
-        Not needed; every ``unfit`` of hadb is called with the merged settings.
+        The merged settings; default: this minion's own.
 
     Each reason has ``found``, ``remedy`` and ``warning`` (the node could take over all the same). Nothing: it could, it has
     the database already, or there is no cluster yet.
@@ -87,55 +78,7 @@ def unfit(document: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
 
         salt '*' pacemaker.unfit
     """
-    state, me = __salt__["pacemaker.status"](), socket.gethostname()
-    if not state["running"]:
-        if not _SAVED.exists():
-            return []
-        raise HadbError(state["reason"])
-    if GROUP not in cib_change.resources(cib_plan.snapshot(_cib())) or state["nodes"].get(me, {}).get(
-        "pending"
-    ):
-        return []
-    # What the node tells of itself, the other functions find out more exactly.
-    found = forecast.of_pacemaker(__salt__["cmd.run_all"], state, me, GROUP)
-    reasons = found["obstacles"] if found["active"] not in ("", me) else []
-    return [*reasons, *(one.returned() for one in (*_missing_agents(), *_unsaved()))]
-
-
-def _missing_agents() -> list[Finding]:
-    named = cib_agents.named(_cib())
-    families = sorted({family for family, _ in named})
-    asked = {
-        family: _run(["crm_resource", f"--list-agents={family}", "--output-as=xml"], answers=(0, 1))
-        for family in families
-    }
-    have = {family: cib_agents.agents(told.out) if told.code == 0 else [] for family, told in asked.items()}
-    missing = sorted(f"{family}:{name}" for family, name in named if name not in have[family])
-    remedy = "`salt NODE state.apply hadb` installs them"
-    return [finding("agent-missing", f"agents are missing: {', '.join(missing)}", remedy)] if missing else []
-
-
-def _unsaved() -> list[Finding]:
-    """Return a warning when this node does not save its configuration: it stops that for good after one failure, as with a full disk."""
-    for look in range(_LOOKS):
-        live, saved = cib_merge.version(_cib())[:2], _saved_version()
-        if saved >= live:
-            return []
-        if look + 1 < _LOOKS:
-            time.sleep(_PAUSE)
-    found = f"the saved cluster configuration is older ({saved[1]}) than the live one ({live[1]}): Pacemaker does not save it any more"
-    remedy = "free space in /var, then `kill -PIPE $(pidof pacemaker-based); cibadmin --bump` there"
-    return [finding("cib-unsaved", found, remedy)]
-
-
-def _saved_version() -> tuple[int, int]:
-    if not _SAVED.exists():
-        return (0, 0)
-    return cib_merge.version(cib_merge.parse(_SAVED.read_text(encoding="utf-8"), str(_SAVED)))[:2]
-
-
-def _cib() -> ET.Element:
-    return cluster.cib(__salt__["cmd.run_all"])
+    return fresh.findings(__salt__["cmd.run_all"], document or __salt__["hadb.document"](), only=pacemaker)
 
 
 def device_faults(node: str) -> list[dict[str, Any]]:
@@ -169,4 +112,4 @@ def device_faults(node: str) -> list[dict[str, Any]]:
         asked = _run([agent], stdin=question, answers=range(256), hide=secrets.values())
         said = without(f"{asked.out}\n{asked.err}", secrets.values())
         found += cib_devices.answer(path, node, asked.code, said)
-    return [one.returned() for one in found]
+    return [table.returned(one) for one in found]

@@ -12,7 +12,7 @@ If the master manages several clusters, select one with ``cluster=NAME``.
 import datetime
 import functools
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 import salt.runner
@@ -21,8 +21,9 @@ import hadb_clusters
 import hadb_salt
 import hadb_watch
 from hadb_core import arguments, resources
+from hadb_core.checks import listing, table
 from hadb_core.database import db_binlog
-from hadb_core.findings import MINION, Finding, absent, is_error, report, unfenceable
+from hadb_core.findings import DOWN, ERROR, MINION, WARNING, Finding, absent, is_error, report, unfenceable
 from hadb_core.orch import preflight, progress, proofs, rehearsal, remote, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pillar import account_faults
@@ -120,7 +121,8 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     It begins with ``OK``, ``WARNING``, ``DOWN`` or ``UNKNOWN``, and the exit code is 0, 1, 2 or 3, as for
     Nagios. ``hadb-status`` on a node prints the same line without the master.
 
-    ``waits_for`` lists why the cluster is not healthy, root causes first, each with its fix.
+    ``waits_for`` lists why the cluster is not healthy, root causes first, each with its fix. ``findings``
+    has all that is wrong as data: ``code``, ``severity``, ``node``, ``found`` and ``remedy``.
 
     CLI Example:
 
@@ -150,13 +152,16 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     if best and (outdated := _outdated(master, views, best)):
         waits.insert(0, f"{outdated.node}: {outdated.found}; {outdated.remedy}")
         foreseen = (
-            {**foreseen, "obstacles": [outdated.returned()]} if foreseen and "ready" in foreseen else None
+            {**foreseen, "obstacles": [table.returned(outdated)]}
+            if foreseen and "ready" in foreseen
+            else None
         )
     bmc = _bmc(master, settings, where) if headline.idle_fence(best, where) else ""
     # Where no Pacemaker is seen, the database may well run on a node that has told nothing.
     untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
     why = [*untold, *waits, *holds]
-    summary = headline.line(best, where, None if is_error(foreseen) else foreseen, why, bmc)
+    seen = (best, where, None if is_error(foreseen) else foreseen, why, bmc)
+    summary = headline.line(*seen)
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
         "cluster": summary,
@@ -174,6 +179,7 @@ def status(cluster: str | None = None) -> dict[str, Any]:
         "waits_for": waits,
         "failures": standstill.failures(best),
         "holds": holds,
+        "findings": headline.findings(*seen) + listing.entries(absent(settings["nodes"], facts), WARNING),
         **({"offsite": tables.offsite(facts.get(where, {}).get("offsite"), time.time())} if offsite else {}),
     }
     code = headline.code(summary)
@@ -191,7 +197,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
 
     The check ``takeover`` shows whether the other node would run the database if the active one were lost.
     ``warnings`` lists a node in standby, and problems that do not prevent a failover. Warnings do not change
-    the exit code.
+    the exit code. ``findings`` has everything as data, as in ``hadb.status``; a terminal does not show it.
 
     CLI Example:
 
@@ -212,18 +218,22 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     # Of a site without SBD, that proof is listed only where it fails.
     listed = [proof for proof in proofs.TOPICS if proof != "sbd" or "sbd" in settings["fencing"]]
     if away:
-        return _failed(
-            dict.fromkeys(listed, "not checked: both nodes have to answer") | {"nodes": report(away)}
-        )
+        unchecked = dict.fromkeys(listed, "not checked: both nodes have to answer")
+        return _reported("hadb.verify", unchecked | {"nodes": report(away)}, away)
     findings = {proof: proofs.prove(proof, settings, facts) for proof in proofs.TOPICS}
-    findings["clients"] += takeover.of_service(facts, "down")
+    errors = takeover.with_own_codes((one for found in findings.values() for one in found), facts)
+    outages = takeover.of_service(facts, DOWN)
+    findings["clients"] += outages
     result = dict.fromkeys(listed, "proven") | {
         proof: report(found) for proof, found in findings.items() if found
     }
     warnings = [*takeover.warnings(facts), *cib_fencing.lone_level(settings)]
-    if lines := [*map(str, warnings), *preflight.warnings(settings, facts)]:
-        result["warnings"] = "\n".join(lines)
-    return _failed(result) if any(findings.values()) else result
+    remarks = preflight.warnings(settings, facts)
+    if warnings or remarks:
+        result["warnings"] = "\n".join([*map(str, warnings), *remarks])
+    others = listing.entries([*warnings, *listing.of_sentences(remarks, "pillar")], WARNING)
+    result = _reported("hadb.verify", result, errors, listing.entries(outages, DOWN) + others)
+    return _failed(result) if outages else result
 
 
 @_told
@@ -236,7 +246,8 @@ def check(cluster: str | None = None) -> dict[str, Any]:
 
     Minions with outdated modules or an outdated pillar are refreshed first. ``warnings`` lists settings that
     are valid but probably mistakes, such as an account without grants. Blank nodes cannot query the BMCs, so
-    those checks appear under ``not known yet``.
+    those checks appear under ``not known yet``. On a running cluster, the findings of the nodes' checks are
+    warnings too. ``findings`` has everything as data, as in ``hadb.status``; a terminal does not show it.
 
     CLI Example:
 
@@ -245,27 +256,50 @@ def check(cluster: str | None = None) -> dict[str, Any]:
         salt-run hadb.check
     """
     master = hadb_salt.functions(__opts__, cluster)
-    old = master["hadb_master.older"]()
-    if old:
-        return _failed({"master": old})
-    faults = master["hadb.faults"]()
-    if faults:
-        return _failed({"pillar": faults})
-    lacking = master["hadb_master.prepare"]()["findings"]
-    if lacking:
-        return _failed({"pillar": "valid", "preflight": "\n".join(lacking)})
+    if old := master["hadb_master.older"]():
+        return _reported("hadb.check", {"master": old}, listing.of_sentences([old], "modules"))
+    if faults := master["hadb.faults"]():
+        return _reported("hadb.check", {"pillar": faults}, listing.of_sentences(faults, "pillar"))
+    if lacking := master["hadb_master.prepare"]()["findings"]:
+        unprepared = {"pillar": "valid", "preflight": "\n".join(lacking)}
+        return _reported("hadb.check", unprepared, listing.of_sentences(lacking, MINION))
     document = master["hadb.document"]()
     remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
     if document["backup"].get("directory") and document["backup"]["log"]:
         remarks += db_binlog.remarks(document["database"]["settings"])
     facts = master["hadb_master.facts"](_PREFLIGHT)
     remarks += preflight.warnings(document, facts)
-    pillar: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
+    outages, faults_of_nodes = _of_running_cluster(master, facts)
+    others = listing.entries(outages, DOWN)
+    others += listing.entries([*faults_of_nodes, *listing.of_sentences(remarks, "pillar")], WARNING)
+    remarks += map(str, [*outages, *faults_of_nodes])
+    result: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     found = [*preflight.check(document, facts), *_silent_device(master, document)]
-    if found:
-        return _failed({**pillar, "preflight": report(found)})
-    open_questions = preflight.open_questions(facts)
-    return {**pillar, "preflight": "passed", **({"not known yet": open_questions} if open_questions else {})}
+    result["preflight"] = report(found) or "passed"
+    if not found and (open_questions := preflight.open_questions(facts)):
+        result["not known yet"] = open_questions
+    return _reported("hadb.check", result, takeover.with_own_codes(found, facts), others)
+
+
+def _of_running_cluster(master: Any, facts: Mapping[str, Any]) -> tuple[list[Finding], list[Finding]]:
+    """Return the outages and the other findings of the table's checks. Blank nodes, which would fail most, have none."""
+    # The server's paths are in force once Pacemaker manages it.
+    is_built = any(known.get("system", {}).get("paths") for known in facts.values())
+    checked = master["hadb_master.facts"](["takeover", "unfit"]) if is_built else {}
+    others = [
+        *takeover.findings(checked),
+        *takeover.warnings(checked),
+        *takeover.of_bmcs(facts, warning=True),
+    ]
+    return takeover.of_service(checked, DOWN), list(dict.fromkeys(others))
+
+
+def _reported(
+    verb: str, result: dict[str, Any], errors: Sequence[Finding], others: Sequence[listing.Entry] = ()
+) -> dict[str, Any]:
+    """Return a result with its findings as data. It fails if there are errors."""
+    result = hadb_salt.with_findings(__opts__, verb, result, [*listing.entries(errors, ERROR), *others])
+    return _failed(result) if errors else result
 
 
 def _failed(result: dict[str, Any], code: int = 1) -> dict[str, Any]:

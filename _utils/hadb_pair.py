@@ -159,6 +159,8 @@ class Pair:
                 + "; ".join(one["found"] for one in reasons),
                 ", ".join(one["remedy"] for one in reasons),
             )
+        for one in self._unfit(node):
+            say(f"Warning: {node}, {one.get('code', 'takeover')}: {one['found']}")
 
     def _unfit(self, node: str) -> list[dict[str, Any]]:
         """Return what ``hadb.verify`` has against a node at this moment; the cluster knows it some seconds later."""

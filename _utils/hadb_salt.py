@@ -43,9 +43,19 @@ def shown(
     opts: Mapping[str, Any], verb: str, result: dict[str, Any], draw: Callable[[], str]
 ) -> dict[str, Any]:
     """Return a runner's result; with a table to print if ``verb`` was typed on a terminal or with ``--out=hadb``."""
+    return {**result, "outputter": "hadb", "table": draw()} if _is_for_a_person(opts, verb) else result
+
+
+def with_findings(
+    opts: Mapping[str, Any], verb: str, result: dict[str, Any], entries: list[dict[str, str]]
+) -> dict[str, Any]:
+    """Return a runner's result with its findings as data; on a terminal they would repeat its sentences."""
+    return result if _is_for_a_person(opts, verb) else {**result, "findings": entries}
+
+
+def _is_for_a_person(opts: Mapping[str, Any], verb: str) -> bool:
     on_terminal = not opts.get("output") and not opts.get("output_file") and sys.stdout.isatty()
-    wants_table = opts.get("fun") == verb and (on_terminal or opts.get("output") == "hadb")
-    return {**result, "outputter": "hadb", "table": draw()} if wants_table else result
+    return opts.get("fun") == verb and (on_terminal or opts.get("output") == "hadb")
 
 
 def told(context: Callable[[], MutableMapping[str, Any]]) -> Callable[[Verb], Verb]:

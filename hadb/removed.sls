@@ -1,4 +1,4 @@
-# Takes hadb off a node whose cluster is given up: docs/runbook.md, "Without hadb". Scope: node. Safe to run again; refused
+# Takes hadb off a node whose cluster is given up: docs/howto/remove.md. Scope: node. Safe to run again; refused
 # while the cluster or the database runs here. The LUNs stay as they are, and so does what it takes to use them: packages, the
 # database's account, LVM, multipath, AppArmor.
 {% from "hadb/map.jinja" import hadb with context %}

@@ -1,4 +1,4 @@
-"""Writes the manual's figures from the results in test/results: the table of downtimes, its excerpt, and the counts."""
+"""Writes the manual's figures from the results in test/results, and the runbook's index from the table of checks."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ from bench.peer import verdict
 from bench.peer.cases import FROZEN, KILLED, OF_ALL, POWER, SIDES, SWITCHOVER, TENFOLD, Fault
 from pages import filled, table
 from scenario.chaos import chaos_record
+from scenario.results import RELEASE
 from scenario.verdict.verdicts import PASS
+
+from hadb_core.checks.table import CHECKS, By
 
 ROOT = Path(__file__).resolve().parent.parent
 KEPT = ROOT / "test/results"
@@ -48,8 +51,16 @@ def blocks() -> dict[tuple[str, str], str]:
     return {
         ("docs/performance.md", "downtime"): table(head, [*_under_load(cells), *_one_writer()]),
         ("README.md", "peer"): table(("event", *SIDES.values()), excerpt),
+        ("docs/runbook.md", "codes"): table(("code", "severity", "node", "checked"), _codes()),
         ("docs/reliability.md", "counts"): table(("suite", "result"), _counts()),
     }
+
+
+def _codes() -> Iterator[Sequence[str]]:
+    """Yield the runbook's index: the first row of each code in the table of checks."""
+    for code, row in sorted({row.code: row for row in reversed(CHECKS)}.items()):
+        when = row.every.value if isinstance(row.every, By) else f"every {row.every} s"
+        yield f"[{code}](#{code})", row.severity, row.role, when
 
 
 def _under_load(cells: dict[str, Sequence[str]]) -> Iterator[Sequence[str]]:
@@ -80,25 +91,24 @@ def _counts() -> Iterator[tuple[str, str]]:
     runs = _kept("faults")
     latest = {one["name"]: one for one in runs}.values()
     passed, writes = sum(not one["findings"] for one in latest), sum(one["writes"] for one in latest)
-    violations = sum(bool(one["findings"]) for one in runs)
+    own = [one for one in runs if one.get("release") == RELEASE]
     yield (
         "`make faults`",
         f"{passed} of {len(latest)} scenarios passed their last run, with {writes:,} acknowledged writes, "
-        f"on {_versions(one['commit'] for one in latest)}. Violations in all runs: {violations}.",
+        f"on {_versions(one['commit'] for one in latest)}. Scenarios that have run on {RELEASE}: "
+        f"{len({one['name'] for one in own})}. Violations in those runs: {sum(bool(one['findings']) for one in own)}.",
     )
-    yield "`make chaos`", _chaos(chaos_record.read(KEPT / "chaos.json"))
+    yield "`make chaos`", _chaos(chaos_record.read(KEPT / "chaos.json")[-1])
 
 
-def _chaos(records: Sequence[chaos_record.Record]) -> str:
-    """Return the last run, with its bound, and the violations of all."""
-    last = records[-1]
-    bound = (
-        f"With 95 % confidence, at most {100 * last.bound:.3g} % of such steps fail. " if last.bound else ""
-    )
+def _chaos(run: chaos_record.Record) -> str:
+    """Return a run with its violations and its bound."""
+    tries = len(run.outcomes) + len(run.replayed)
+    bound = f" With 95 % confidence, at most {100 * run.bound:.3g} % of such steps fail." if run.bound else ""
     return (
-        f"{last.number_of(PASS)} of {len(last.outcomes)} steps passed their last run, with seed {last.seed}, "
-        f"on {_versions(last.commits)}. Violations with this seed: {last.failures}. {bound}"
-        f"Violations in all runs: {sum(one.failures for one in records)}."
+        f"Seed {run.seed}, on {_versions(run.commits)} of {run.release}: {run.failures} violations in {tries} tries "
+        f"of {len(run.outcomes)} steps. A step that fails is tried again, and "
+        f"{run.number_of(PASS)} passed in the end.{bound}"
     )
 
 

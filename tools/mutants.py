@@ -6,7 +6,6 @@ a first run of all has found out. What was judged is remembered, by function: st
 change a test or a function, and it goes on with what is new.
 
 Prints the share that was killed and writes the survivors, as diffs, to `build/mutants/MODULE.diff`.
-test/results/mutants.md says why those that are left may live.
 """
 
 from __future__ import annotations

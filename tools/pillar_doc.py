@@ -84,7 +84,12 @@ def rows(
             name = "NAME" if kind == "additionalProperties" else "[]"
             for key, value in defaults.items() if isinstance(defaults, Mapping) else ():
                 shown = yaml.safe_dump(value, default_flow_style=True, sort_keys=False).strip()
-                yield f"{path}:{key}", "", "mapping", f"`{shown}`"
+                yield (
+                    f"{path}:{key}",
+                    f"The `{key}` operation, with the keys of `NAME` below.",
+                    "mapping",
+                    f"`{shown}`",
+                )
             yield from rows(part, None, f"{path}:{name}")
 
 

@@ -157,7 +157,9 @@ def _index(parts: list[Part]) -> str:
         lines += [f"## {title}", "", words, "", "| name | what |", "|---|---|"]
         for entry in these:
             page = entry.name.partition(".")[0]
-            lines.append(f"| [`{entry.name}`]({page}.md) | {_first(entry.text)} |")
+            lines.append(
+                f"| [`{entry.name}`]({page}.md#{entry.name.replace('.', '')}) | {_first(entry.text)} |"
+            )
         lines.append("")
     return "\n".join(lines)
 

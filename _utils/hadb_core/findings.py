@@ -1,6 +1,7 @@
 """A finding: something that is wrong, told so that an operator on call can act on it.
 
-Programs go by its code, never by its words. docs/runbook.md has an entry for each code.
+Programs go by its code, never by its words. docs/runbook.md has an entry for each code, and
+``checks/table.py`` a row with its severity.
 """
 
 from __future__ import annotations
@@ -11,30 +12,12 @@ from typing import Any
 
 # The topic under which a node's facts say why there are none.
 MINION = "minion"
+# The key under which they have the fingerprint of the node's pillar.
+DIGEST = "digest"
 # Their code where no answer came.
 SILENT = "minion-silent"
 
 DOWN, ERROR, WARNING = "down", "error", "warning"
-OUTAGES = ("storage-stalled", "network-lost", "server-silent", "commits-stalled")
-"""The codes which on the active node mean that clients are not served."""
-# What keeps neither a node from taking over nor a run from continuing. Any other code does.
-_WARNINGS = {
-    # The service.
-    *("volume-full", "connections-full", "overloaded", "read-only", "server-refuses", "upgrade-due", "writes-blocked"),
-    *("vip-conflict", "vip-unreachable", "gateway-lost", "certificate-expiring", "certificate-expired"),
-    # The next failover.
-    *("monitor-stopped", "rule-missing", "pinned", "quorum-device", "server-newer", "time-zone"),
-    *("sbd-stopped", "one-fencing-level", "bmc-password-changing", "bmc-address"),
-    *("link-down", "corosync-restart-due", "cib-unsaved", "check-failed"),
-    *("off-volume", "file-differs", "directory-taken", "collation"),
-    # Storage.
-    *("path-lost", "single-path", "no-multipath", "disk-filling", "hidden-files", "filesystem-errors"),
-    # Backups.
-    *("backup-failed", "backup-missing", "backup-late", "binlog-off", "archive-lag", "archive-hole", "archive-stopped"),
-    *("binlog-filtered", "offsite-failed", "offsite-late"),
-    # A bad choice that the cluster has already.
-    "in-force",
-}
 
 
 @dataclass(frozen=True)
@@ -56,15 +39,6 @@ class Finding:
     expected: str
     found: str
     remedy: str
-
-    @property
-    def severity(self) -> str:
-        """:data:`DOWN`, :data:`ERROR` or :data:`WARNING`; it follows from the code."""
-        return DOWN if self.code in OUTAGES else WARNING if self.code in _WARNINGS else ERROR
-
-    def returned(self) -> dict[str, Any]:
-        """Return it as an execution function does."""
-        return {"code": self.code, "found": self.found, "remedy": self.remedy, "warning": self.severity == WARNING}
 
     def __str__(self) -> str:
         where = f"{self.node}, {self.code}: " if self.node else ""

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 
-from hadb_core.findings import WARNING, Finding, finding
+from hadb_core.findings import Finding, finding
 
 # Private attributes with findings: whether a node could run the database, the service, and the backups.
 FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
 # A private attribute: when the newest copy off the site was begun, in seconds since 1970.
 OFFSITE = "hadb-offsite"
+# A private attribute: digests of the files that the server only reads.
+FILES = "hadb-files"
 WELL, FIT = "ok", "fit"
 # The attributes that a rule in the CIB reads, and their values.
 HEALTH, PEER_HEALTH = IN_THE_CIB = ("hadb-health", "hadb-peer-health")
 GOOD, DEGRADED, BAD = "good", "degraded", "bad"
-# The settings of hadb-monitor.service and hadb-log.service.
+# The settings of all of hadb's services, see pillar/services.py. Up to 1.1 those of backups had a file of their own.
 OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
 OF_COROSYNC = "/etc/corosync/corosync.conf"
-MEASURED = ("storage-stalled", "network-lost", "network-unsteady", "key-differs")
-"""What keeps a node from taking over, and takes the monitor's watching over time to find."""
 NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
 TOLD = 7
 """Seconds that an outage has lasted when it is reported."""
@@ -42,13 +41,6 @@ def no_monitor(node: str) -> Finding:
         f"hadb-monitor.service on {node} does not report, so lost LUNs or a lost client network move nothing",
         f"`systemctl status hadb-monitor` on {node}; `state.apply hadb` starts it",
     )
-
-
-def is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:
-    """Return whether a finding of the passive node keeps it from taking over."""
-    if of_passive.code == NO_GATEWAY:
-        return all(one.code != NO_GATEWAY for one in of_active)
-    return of_passive.severity != WARNING
 
 
 def written(*found: Finding | None) -> str:

@@ -19,6 +19,8 @@ from hadb_core.errors import CommandFailed, NotStarted, Unreadable
 RunAll = Callable[..., Mapping[str, Any]]
 
 LOCALE = {"LC_ALL": "C", "LANG": "C"}
+# Every exit code but that of a timeout, which tells nothing.
+ANY_ANSWER = frozenset(range(256)) - {124}
 
 # The programs that are asked only once for the same thing, and what they said; a thread of its own has its own.
 _KNOWN: ContextVar[tuple[Collection[str], dict[Any, Any]]] = ContextVar("known", default=((), {}))

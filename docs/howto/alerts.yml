@@ -23,7 +23,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has a fault of its LUNs, client network or server"
+          summary: "{{ $labels.instance }} has a finding; hadb_finding has its code"
           remedy: salt-run hadb.status
 
       - alert: DatabaseMonitorStopped

@@ -2,7 +2,7 @@
 # Scope: node. Safe to run again; a backup that is under way goes on.
 {% from "hadb/release.jinja" import release with context %}
 {% from "hadb/map.jinja" import hadb with context %}
-{% set backup, settings, systemd = hadb.backup, "/etc/hadb/backup.conf", "/etc/systemd/system/" %}
+{% set backup, systemd = hadb.backup, "/etc/systemd/system/" %}
 {% set units = ["hadb-backup.timer", "hadb-backup.service", "hadb-log.service"] %}
 {% set wanted = backup.directory is defined %}
 {# hadb-log.path is of release 0.1.0. #}
@@ -22,33 +22,10 @@ hadb leaves no {{ unit }}:
   file.absent:
     - name: {{ systemd ~ unit }}
 {% endfor %}
-{% if wanted %}
 include:
   - hadb.package
   - hadb.package.code
-
-hadb backup has {{ settings }}:
-  file.managed:
-    - name: {{ settings }}
-    - contents:
-      - "# Managed by Salt (hadb). Read by hadb-backup.service, hadb-log.service and the module dbbackup."
-      - directory={{ backup.directory }}
-      - keep={{ backup.keep }}
-      - keep_days={{ backup.get("keep_days", 0) }}
-      - log={{ backup.log }}
-      - cluster={{ hadb.cluster_name }}
-      - nodes={{ hadb.nodes | sort | join(" ") }}
-      - config={{ hadb.database.config_file }}
-      - datadir={{ hadb.database.datadir }}
-      - socket={{ hadb.database.socket }}
-{% if backup.offsite is defined %}
-      - offsite_every={{ backup.offsite.every }}
-{% endif %}
-    - user: root
-    - group: root
-    - mode: '0644'
-    - makedirs: True
-    - dir_mode: '0755'
+{% if wanted %}
 {% for unit in units %}
 hadb backup has {{ unit }}:
   file.managed:
@@ -66,19 +43,23 @@ hadb backup starts {{ unit.partition(".")[0] }}:
     - name: {{ unit }}
     - watch:
       - file: hadb backup has {{ unit }}
-      - file: hadb backup has {{ settings }}
 {% if unit == "hadb-log.service" %}
+      - file: hadb services have their settings
       - hadb: hadb code is installed
 {% endif %}
     - require:
-      - hadb: hadb code is installed
+      - sls: hadb.package.code
       - sls: hadb.package
       - file: hadb backup has hadb-backup.service
 {% endfor %}
 {% else %}
-{% for path in (settings, "/var/lib/prometheus/node-exporter/hadb-backup.prom") %}
-hadb leaves no {{ path }}:
+hadb leaves no metrics of backups:
   file.absent:
-    - name: {{ path }}
-{% endfor %}
+    - name: /var/lib/prometheus/node-exporter/hadb-backup.prom
 {% endif %}
+{# Releases up to 1.1 keep the settings there. #}
+hadb leaves no /etc/hadb/backup.conf:
+  file.absent:
+    - name: /etc/hadb/backup.conf
+    - require:
+      - file: hadb services have their settings

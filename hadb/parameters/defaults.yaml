@@ -1,5 +1,5 @@
 # What hadb does unless the pillar says otherwise. Every key here can be set under `hadb:` in the
-# pillar; pillar.example explains each. Keys without a sensible default (nodes, storage:luns, vips,
+# pillar; docs/pillar.md explains each. Keys without a sensible default (nodes, storage:luns, vips,
 # passwords) are not listed.
 cluster_name: nova-db
 heartbeat:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import importlib.util
 import re
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -48,7 +49,7 @@ class Installed:
         )
         self.common = {"hadb_pretend": str(site.pretend), "log_level_logfile": "error"}
         self.repository = scratch / "roots"
-        (self.repository / "pillar.example").write_text((ROOT / "pillar.example").read_text(encoding="utf-8"))
+        shutil.copytree(ROOT / "docs/examples", self.repository / "docs/examples", dirs_exist_ok=True)
         for place in ("srv/salt", "srv/pillar", "srv/formulas"):
             (scratch / place).mkdir(parents=True)
         git = ["git", "-C", self.repository, "-c", "user.name=hadb", "-c", "user.email=hadb@example.org"]

@@ -15,9 +15,11 @@ from typing import Any
 import pytest
 from documented import key_exists, sls
 
+import support
 from documents import ROOT, load
 
 LISTS = sorted((Path(__file__).parent / "released").glob("*.json"))
+reference = support.load("tools/reference.py")
 KINDS = ("functions", "states", "runners")
 
 
@@ -67,3 +69,13 @@ def test_what_breaks_a_caller_is_noticed() -> None:
     assert broken(old, lambda name, size: None) == ["argument size has to be given"]
     assert broken(old, lambda name, kind, size=1: None) == ["argument kind has to be given"]
     assert broken(old, lambda name, kind=0, size=1: None) == ["the order was name, size"]
+
+
+def test_no_internal_function_is_added() -> None:
+    released = {name for path in LISTS for name in json.loads(path.read_text(encoding="utf-8"))["functions"]}
+    entries = [entry for path in (ROOT / "_modules").glob("*.py") for entry in reference.read(path).entries]
+    internal = {entry.name for entry in entries if entry.internal}
+    assert "halvm.nodes" in internal
+    assert internal - released == set(), (
+        "each Salt function is a promise for good: put this one into hadb_core"
+    )

@@ -67,7 +67,7 @@ def test_a_site_with_backups_has_a_timer_on_each_node(minion):
     site = minion(load("docs/examples/backup.sls"))
     units = {one["name"]: one for one in site.cmd("state.show_low_sls", "hadb.database.backup")}
     assert units["/etc/systemd/system/hadb-backup.timer"]["context"]["at"] == "03:00"
-    assert "directory=/backup" in units["/etc/hadb/backup.conf"]["contents"]
+    assert json.loads(units["/etc/hadb/monitor.json"]["contents"])["backup"]["directory"] == "/backup"
     assert {"hadb-backup.timer", "hadb-log.service"} <= units.keys()
     (packages,) = [
         one["pkgs"]
@@ -88,7 +88,7 @@ def test_a_site_with_a_restic_repository_has_its_timer_and_no_secret_in_the_stat
     states = {one["name"]: one for one in minion(pillar).cmd("state.show_low_sls", "hadb.database.offsite")}
     assert states["/etc/systemd/system/hadb-offsite.timer"]["context"]["every"] == 3600
     assert states["s3:https://s3.example.org/db"]["environment"] == ["AWS_SECRET_ACCESS_KEY"]
-    assert "offsite_every=3600" in states["/etc/hadb/backup.conf"]["contents"]
+    assert json.loads(states["/etc/hadb/monitor.json"]["contents"])["backup"]["offsite_every"] == 3600
     assert "change-me" not in json.dumps(states)
 
 

@@ -84,6 +84,8 @@ CAUSES: Mapping[str, str] = {
     **dict.fromkeys(("announcements after a switchover", "certificate expires"), _MOVED),
     **dict.fromkeys(("clients of the active lost after a move", "clients of the active lost without salt"),
                     "lost the client network"),
+    "status, a path is down": "lost a path",
+    **dict.fromkeys(("status, a restart of corosync is due", "status, vgs hangs on the passive"), _NOTHING),
     "links in the data directory": "the server on .* hung",
     "paths of the active lost, its bmc too": _PATHS,
     "crashes beside a cut-off passive": _KILLED,

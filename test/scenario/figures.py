@@ -8,18 +8,19 @@ so the scenarios can be played in parts.
 from __future__ import annotations
 
 import json
-import shutil
+import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, timezone
 from pathlib import Path
+from typing import Any
 
 from pages import filled, table
 
 from scenario.chaos import chaos_record
 from scenario.faults import fault_cases
 from scenario.lab import CHECKOUT
-from scenario.results import clock
+from scenario.results import RELEASE, clock
 from scenario.verdict.verdicts import verdict
 
 PAGE = CHECKOUT / "test/results/reliability.md"
@@ -42,7 +43,7 @@ def faults(path: Path) -> str:
         f"{fault_cases.report(verdicts, everything=False)[-1]}.",
         f"{held} of {len(played)} scenarios held, in {clock(took)}: {writes} acknowledged writes, {samples} samples.", "",
         table(("scenario", "cases", "outage", "fenced", "acknowledged writes", "verdict", "code"), rows),
-        *(["", table(("violation, also of a scenario that held later", "code", "first finding"), met)] if met else []),
+        *(["", table(("violation of this release, also of a scenario that held later", "code", "first finding"), met)] if met else []),
     ])  # fmt: skip
 
 
@@ -112,7 +113,8 @@ def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]
         if name in _NAMED_BY:
             _add(path, known, _NAMED_BY[name])
         else:
-            shutil.copy2(path, known)
+            rows = json.loads(path.read_text(encoding="utf-8"))
+            _keep([one for one in rows[:-1] if name != "chaos" or one.get("release") == RELEASE] + rows[-1:], known, path)
         text = filled(text, name, part(known))
         done.append(name)
     page.write_text(text, encoding="utf-8")
@@ -120,13 +122,28 @@ def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]
 
 
 def _add(path: Path, kept: Path, key: str) -> None:
-    """Add a run's rows to the kept ones, of which stay those of scenarios that it did not play, and all violations."""
-    new = json.loads(path.read_text(encoding="utf-8"))
+    """Add a run's rows to the kept ones. Those of scenarios that it did not play stay, and this release's violations."""
+    new = [{**one, "release": RELEASE} for one in json.loads(path.read_text(encoding="utf-8"))]
     old = json.loads(kept.read_text(encoding="utf-8")) if kept.exists() else []
-    names = {one[key] for one in new}
-    stay = [one for one in old if one not in new and (one[key] not in names or one.get("findings"))]
-    kept.write_text(json.dumps([*stay, *new], indent=1) + "\n", encoding="utf-8")
-    shutil.copystat(path, kept)
+    last = {one[key]: one for one in (*old, *new)}
+    stay = [one for one in old if one is last[one[key]] or (one.get("findings") and one.get("release") == RELEASE)]
+    _keep([*(one for one in stay if one not in new), *new], kept, path)
+
+
+def _keep(rows: list[Any], kept: Path, source: Path) -> None:
+    """Write results with the date of their run."""
+    written = source.stat()
+    kept.write_text(_by_line(rows) + "\n", encoding="utf-8")
+    os.utime(kept, ns=(written.st_atime_ns, written.st_mtime_ns))
+
+
+def _by_line(value: Any) -> str:
+    """Return JSON with one line for each scenario or step, so that a diff can be read."""
+    if isinstance(value, list) and value and isinstance(value[0], dict):
+        return "[\n" + ",\n".join(map(_by_line, value)) + "\n]"
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{json.dumps(key)}: {_by_line(item)}" for key, item in value.items()) + "}"
+    return json.dumps(value)
 
 
 def _origin(path: Path, commits: Iterable[str]) -> str:

@@ -221,7 +221,8 @@ class Lab:
 
     def verified(self) -> set[str]:
         """Return all that ``hadb.verify`` says, but for its warning that the lab's site has only BMCs."""
-        return {str(said) for said in self.runner("verify").values() if not is_lone_level(str(said))}
+        said = (str(value) for key, value in self.runner("verify").items() if key != "findings")
+        return {one for one in said if not is_lone_level(one)}
 
     def apply(self, *words: str, target: str = "*") -> CompletedProcess[str]:
         """Run ``state.apply hadb`` on nodes; the result may be a failure."""

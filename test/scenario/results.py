@@ -6,7 +6,11 @@ import json
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from hadb_core import VERSION
+
 BUILD = Path(__file__).resolve().parents[2] / "build/scenario"
+# What the runs of this checkout count for: "1.2" from 1.2.0.dev0 on.
+RELEASE = ".".join(VERSION.split(".")[:2])
 
 
 @dataclass(frozen=True)

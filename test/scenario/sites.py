@@ -15,7 +15,7 @@ from typing import Any
 from pages import filled
 
 from hadblab import bmc, topology_file
-from scenario.faults import faults_quorum, faults_secured, faults_ubuntu
+from scenario.faults import faults_checks, faults_quorum, faults_secured, faults_ubuntu
 from scenario.formula import pillars
 from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR, Lab
 from scenario.results import BUILD
@@ -196,7 +196,7 @@ SITES = (
         "hadb:vips:nova": {"address": "2001:db8:20::50", "prefix_length": 64, "interface": "vec0"},
         **_of_nodes("links", lambda number, _: [f"fd00:0:0:{cable}::{number}" for cable in (_FIRST, _SECOND)]),
     }),
-    Site("bond", "a bond of both heartbeat cables", pillar=_BOND),
+    Site("bond", "a bond of both heartbeat cables", pillar=_BOND, more=faults_checks.OF_A_BOND),
     Site("networkd", "a bond by systemd-networkd, and no ifupdown", pillar=_BOND, prepared=faults_ubuntu.with_networkd),
     Site("netplan", "Netplan, AppArmor enforced, encryption at rest, a vendor's `multipath.conf`", pillar=faults_ubuntu.PILLAR,
          more=faults_ubuntu.SCENARIOS, prepared=faults_ubuntu.as_ubuntu, checked=faults_ubuntu.is_as_it_was_given),

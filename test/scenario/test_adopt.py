@@ -15,7 +15,6 @@ from scenario import results, sites
 from scenario.by_hand.build import KINDS, PASSWORD, build
 from scenario.client.writer import Writer
 from scenario.faults.faults import power_off_active
-from scenario.formula import pillars
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.results import Result
@@ -123,7 +122,6 @@ def _described_by_itself(lab: Lab, folder: Path) -> Lab:
     file = folder / "written.sls"
     file.write_text(yaml.safe_dump(site, sort_keys=False))
     ssh.send(lab.run, "salt", file.read_bytes(), *WRITE_PILLAR)
-    pillars.refresh(lab)
     return Lab(file)
 
 

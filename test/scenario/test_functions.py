@@ -9,7 +9,7 @@ from contextlib import closing
 import pytest
 
 from scenario import results
-from scenario.formula import digest
+from scenario.formula import digest, pillars
 from scenario.formula.salt_calls import Salt
 from scenario.functions.function_player import Player
 from scenario.functions.function_table import CALLS
@@ -30,6 +30,7 @@ def test_every_function_does_what_it_says_and_is_put_back(converged: Lab, sessio
     results.BUILD.mkdir(parents=True, exist_ok=True)
     home = wait_whole(converged).home("db-server") or ""
     before = {node: _lasting(converged, node) for node in converged.nodes}
+    pillars.refresh(converged)
     with closing(Salt(converged)) as salt:
         player = Player(converged, salt, home, results.BUILD)
         findings = player.play(CALLS)

@@ -51,6 +51,9 @@ def add(stage: Stage) -> None:
     refusal = lab.runner("check")["preflight"]
     assert "there is no watchdog /dev/watchdog7" in refusal and "is not blank: it has swap" in refusal
     lab.ask(stage.active, f"dd if=/dev/zero of=/dev/disk/by-id/scsi-{SPARE} bs=1M count=4 oflag=direct")
+    # The check has given the minions a pillar with SBD. The run is to meet one without.
+    pillars.send(lab, {})
+    assert "sbd" not in lab.runner("verify")
     _deploy(stage, WITH_SBD)
     proofs = lab.runner("verify")
     assert proofs["sbd"] == "proven" and "warnings" not in proofs, proofs

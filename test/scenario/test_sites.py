@@ -14,6 +14,7 @@ from hadblab.seed_salt import FORMULA, PILLAR
 from scenario import sites
 from scenario.faults import faults
 from scenario.formula import pillars
+from scenario.formula.interrupt import wait_minions
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.scenario import FAILOVER, Scenario, play
@@ -102,7 +103,7 @@ def _build_in(lab: Lab, environment: str) -> None:
     ssh.send(lab.run, "salt", json.dumps(roots).encode(), "tee", "/etc/salt/master.d/site.conf")
     move = f'sed -i \'s/"base"/"{environment}"/\' {PILLAR}/top.sls; rm -r /var/cache/salt/master/extmods; systemctl restart salt-master'
     lab.ask("salt", move, timeout=UP_SECONDS)
-    pillars.refresh(lab)
+    wait_minions(lab)
     lab.verb("salt-run", "saltutil.sync_all", f"saltenv=base,{environment}")
     done = lab.runner("deploy")
     assert done["result"] == "ok", done

@@ -48,13 +48,21 @@ class Site(Node):
             "attrd_updater",
             '[ "$1" = --query ] && exec cat /run/told; [ "$3" != hadb-backup ] || echo "value=\\"$5\\"" >/run/told',
         )
-        (self.work / "etc/backup.conf").write_text(
-            f"directory={PLACE}\ncluster={cluster}\nnodes={gethostname()}\n"
-        )
+        self.settings = {}
+        self.configure(directory=PLACE, cluster=cluster, nodes=[gethostname()])
         subprocess.run(["cp", "-a", template, self.datadir], check=True)
         self.restart(**settings)
         self.query("CREATE DATABASE shop", "CREATE TABLE shop.sold (id INT PRIMARY KEY, note LONGBLOB)")
         return self
+
+    def configure(self, **more):
+        """Write the settings of backups, also as the releases up to 1.1 read them."""
+        self.settings |= more
+        (self.work / "etc/monitor.json").write_text(json.dumps({"backup": self.settings}))
+        lines = (
+            f"{key}={' '.join(value) if key == 'nodes' else value}\n" for key, value in self.settings.items()
+        )
+        (self.work / "etc/backup.conf").write_text("".join(lines))
 
     def _argv(self, argv):
         """Run it with the files of `shadowed` mounted over the chroot's own, in a time zone and a network."""

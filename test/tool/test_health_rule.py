@@ -142,7 +142,8 @@ def _without_rule(root, _):
 def test_what_would_keep_the_database_on_a_bad_node_is_named_beforehand(
     built, monkeypatch, tmp_path, held, code, remedy
 ):
-    monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path))
+    (tmp_path / "settings").write_text('{"backup": {}}')
+    monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path / "settings"))
     # No attribute manager runs beside a file.
     monkeypatch.setattr("hadb_core.status.reports.asked", lambda *_: notices.WELL)
     before, active = built.cib.read_bytes(), built.module.where()

@@ -10,13 +10,14 @@ DOORS = {
     "storage": set(),
     "database": set(),
     "effects": {"storage", "database", "fencing", "pacemaker", "past"},
-    "backup": {"database", "effects"},
+    "checks": {"storage", "database", "corosync", "pacemaker", "pillar", "effects", "port"},
+    "backup": {"database", "effects", "checks"},
     "heartbeat": set(),
     "corosync": set(),
     "fencing": set(),
     "pacemaker": {"storage"},
-    "status": {"pacemaker", "storage", "database", "effects", "port"},
-    "monitor": {"pacemaker", "storage", "database", "corosync", "effects", "status", "port"},
+    "status": {"pacemaker", "effects", "checks"},
+    "monitor": {"pacemaker", "database", "effects", "checks", "status", "port"},
     "port": {"effects"},
     "adoption": {"pacemaker", "storage", "database", "corosync"},
     "past": set(),
@@ -24,7 +25,7 @@ DOORS = {
     "orch": {"pillar", "pacemaker", "storage", "database"},
 }
 
-ACTING = {"effects", "backup", "status", "monitor", "port"}
+ACTING = {"effects", "checks", "backup", "status", "monitor", "port"}
 # What reaches the world: modules, and methods wherever they come from.
 WORLD = ("hadb_core.files", "hadb_core.untrusted", "hadb_core.process.run", "hadb_core.process.directly", "salt",
          "subprocess", "socket", "shutil", "fcntl", "urllib.request", "threading")

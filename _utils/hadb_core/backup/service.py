@@ -6,6 +6,7 @@ One thread uses the share and may hang with it. The other one reports.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import time
 
 from hadb_core import notices
@@ -20,6 +21,7 @@ from hadb_core.backup import (
     settings,
     share,
 )
+from hadb_core.checks import listing
 from hadb_core.effects import daemon, places
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import directly
@@ -90,6 +92,16 @@ class Watch:
         known.hole = able.hole(here.timeline) if self._site.log else ""
 
 
+def gauges(known: health.Health | None, now: float) -> daemon.Gauges:
+    """Return the metrics of backups; none where the server does not run."""
+    if not known:
+        return {}
+    return {
+        **health.gauges(known, now),
+        **listing.gauges(filter(None, [health.verdict(known, "", now)]), True),
+    }
+
+
 def main() -> None:
     """Report once a second."""
     site, reporter, before = settings.read(), daemon.Reporter("hadb-backup.prom"), ""
@@ -103,7 +115,7 @@ def main() -> None:
             print(before := said, flush=True)
         copied = {notices.OFFSITE: f"{known.offsite.copied:.0f}" if known and known.offsite else ""}
         reporter.publish({notices.BACKUP: said} | (copied if site.offsite_every else {}))
-        reporter.export(health.gauges(known, now) if known else {})
+        reporter.export(functools.partial(gauges, known, now))
 
 
 if __name__ == "__main__":

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from hadb_core import files, notices
-from hadb_core.effects import places
+from hadb_core.effects import places, service_settings
 
-PATH = notices.OF_BACKUP
 SOCKET = "/run/mysqld/mysqld.sock"
 CONFIG = "/etc/hadb/my.cnf"
 DATADIR = "/dbmnt/mysql"
@@ -20,7 +19,7 @@ class Settings(NamedTuple):
 
     directory: str = ""
     cluster: str = ""
-    nodes: tuple[str, ...] = ()
+    nodes: Sequence[str] = ()
     keep_days: int = 0
     log: bool = True
     socket: str = SOCKET
@@ -40,16 +39,4 @@ class Settings(NamedTuple):
 
 def read() -> Settings:
     """Return the node's settings."""
-    said = dict(line.partition("=")[::2] for line in (files.read(PATH) or "").splitlines())
-    return Settings(
-        said.get("directory", ""),
-        said.get("cluster", ""),
-        tuple(said.get("nodes", "").split()),
-        int(said.get("keep_days", 0)),
-        said.get("log") != "False",
-        said.get("socket", SOCKET),
-        int(said.get("keep", 7)),
-        said.get("config", CONFIG),
-        said.get("datadir", ""),
-        int(said.get("offsite_every", 0)),
-    )
+    return Settings(**service_settings.of_backups())

@@ -9,15 +9,6 @@ from hadb_core.corosync.corosync_plan import RESTART
 from hadb_core.findings import Finding, finding
 
 
-def interfaces(heartbeat: Mapping[str, Any]) -> list[str]:
-    """Return the interface of each link, in the order of the links; a bond is one link.
-
-    heartbeat
-        ``hadb:heartbeat`` in the node's own words.
-    """
-    return [heartbeat["bond"]["name"]] if heartbeat["mode"] == "bond" else list(heartbeat["interfaces"])
-
-
 def unfit(
     membership: Mapping[str, Any], pending: Mapping[str, Any], names: list[str], peer: str
 ) -> Iterator[Finding]:

@@ -6,12 +6,13 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from hadb_core.database import db_apparmor, db_facts, db_tls
+from hadb_core.database import db_apparmor, db_facts, db_tls, pem
 from hadb_core.findings import Finding, finding
 
 # In the kernel's table of sockets: the column, and what it says of one that listens.
 _CONDITION, _LISTENS = 3, "0A"
 _DAYS_BEFORE = 14  # a certificate is told so long before it expires
+_DAY = 86400  # s
 
 
 def login(document: Mapping[str, Any]) -> tuple[str, int, str, str] | None:
@@ -114,14 +115,16 @@ def other_clock(offset: int, running: Mapping[str, Any]) -> Iterator[Finding]:
         )
 
 
-def certificate(name: str, path: str, ends: datetime.datetime, now: datetime.datetime) -> Iterator[Finding]:
-    """Yield that a certificate of the server has expired or will soon."""
-    days = (ends - now).days
-    if days < _DAYS_BEFORE:
-        when = f"expires in {days} days" if days >= 0 else f"expired on {ends:%Y-%m-%d}"
+def certificate(node: str, name: str, path: str, first: pem.Certificate, now: float) -> Iterator[Finding]:
+    """Yield that the certificate ``first`` in the file of a setting has expired, or should have been renewed."""
+    left = first.end - now
+    if left <= 0:
+        day = datetime.date.fromtimestamp(first.end)
+        found = f"the certificate {path} on {node} expired on {day}, so clients that verify it fail"
+        yield finding("certificate-expired", found, "renew it, see docs/howto/tls.md")
+    # A site with short-lived certificates renews them after two thirds of their time.
+    elif left < min(_DAYS_BEFORE * _DAY, (first.end - first.start) / 4):
         renew = f"put a new certificate there, on both nodes: {path}"
         if path in db_tls.SETTINGS.values():
             renew = f"renew {db_tls.WHERE}, then `salt-run hadb.deploy`"
-        yield finding(
-            "certificate-expiring" if days >= 0 else "certificate-expired", f"{name} {path} {when}", renew
-        )
+        yield finding("certificate-expiring", f"{name} {path} expires in {left // _DAY:.0f} days", renew)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from hadb_core.errors import Unreadable
+from hadb_core.findings import Finding, finding
 
 # Taken once for the whole server; what it takes where the option file says nothing.
 _BUFFERS: Mapping[str, str] = {
@@ -15,6 +16,8 @@ _BUFFERS: Mapping[str, str] = {
     "aria_pagecache_buffer_size": "0",
     "query_cache_size": "0",
 }
+_POOL = "innodb_buffer_pool_size"
+_SPARE = 1 << 30  # bytes
 _SIZE = re.compile(r"(\d+)([kmgtpe]?)", re.IGNORECASE)
 _UNITS = ("", "k", "m", "g", "t", "p", "e")
 
@@ -50,9 +53,24 @@ def _told(number: int) -> str:
     return f"{number / (1 << 30):.1f} GiB"
 
 
-def total(meminfo: str) -> int:
-    """Return a node's memory in bytes, from ``/proc/meminfo``."""
+def total(meminfo: str, what: str = "MemTotal") -> int:
+    """Return a node's memory in bytes, or another line of ``/proc/meminfo``."""
     for line in meminfo.splitlines():
-        if line.startswith("MemTotal:"):
+        if line.startswith(f"{what}:"):
             return int(line.split()[1]) << 10
-    raise Unreadable("/proc/meminfo", "it has no line MemTotal")
+    raise Unreadable("/proc/meminfo", f"it has no line {what}")
+
+
+def outgrown(settings: Mapping[str, str], data: int, available: int) -> Iterator[Finding]:
+    """Yield that ``data`` bytes of tables exceed the default buffer pool, with ``available`` bytes of memory unused."""
+    pool = buffers(settings)[_POOL]
+    if pool == size(_BUFFERS[_POOL]) and data > pool and available >= _SPARE:
+        # Room to grow, and half of the memory left for connections, backups and restores.
+        steps = min(2 * data, available // 2) // pool
+        yield finding(
+            "buffer-pool-small",
+            f"the tables have {data >> 20} MiB and the buffer pool is still the default of {pool >> 20} MiB, "
+            f"while {_told(available)} of memory is unused",
+            f"write `{_POOL}: {steps * pool >> 20}M` under hadb:database:settings, "
+            "then `salt-run hadb.deploy` and `salt-run hadb.pending apply=True`",
+        )

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
@@ -112,9 +112,12 @@ def uses(settings: Mapping[str, str]) -> list[Use]:
     return found
 
 
-def misplaced(settings: Mapping[str, str], mount_point: str) -> list[Use]:
-    """Return the parts of the instance that would not follow a failover."""
-    return [one for one in uses(settings) if one.role == INSTANCE and not one.is_in(mount_point)]
+def misplaced(
+    settings: Mapping[str, str], mount_point: str, resolve: Callable[[str], str] = str
+) -> list[Use]:
+    """Return the parts of the instance that would not follow a failover; ``resolve`` follows a path's links."""
+    parts = (one._replace(path=resolve(one.path)) for one in uses(settings) if one.role == INSTANCE)
+    return [one for one in parts if not one.is_in(mount_point)]
 
 
 def refusal(use: Use, mount_point: str, keys: Mapping[str, str]) -> str:

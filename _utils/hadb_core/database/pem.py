@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import re
-import ssl
 from typing import NamedTuple
 
 _OBJECT = re.compile(r"-----BEGIN ([A-Z0-9 #]+)-----\s*(.*?)\s*-----END \1-----", re.DOTALL)
-_DESCRIBED = re.compile(r"^ +Issuer: ?(.*)\n.*\n.*\n +Not After : (.*)\n +Subject: ?(.*)$", re.MULTILINE)
+_DESCRIBED = re.compile(
+    r"^ +Issuer: ?(.*)\n.*\n +Not Before: (.*)\n +Not After : (.*)\n +Subject: ?(.*)$", re.MULTILINE
+)
 DESCRIBE = ("openssl", "storeutl", "-noout", "-text", "-certs", "/dev/stdin")
 """Prints what :func:`described` reads of the certificates on its standard input."""
 
 
 class Certificate(NamedTuple):
-    """``end`` is in seconds since 1970."""
+    """``end`` and ``start`` are in seconds since 1970."""
 
     subject: str
     issuer: str
     end: float
+    start: float = 0.0
 
 
 def certificates(text: str) -> list[str]:
@@ -58,8 +60,14 @@ def conversion(text: str, of_key: bool = False) -> str:
 
 def described(said: str) -> list[Certificate]:
     """Return the certificates in what :data:`DESCRIBE` has printed."""
+    # It takes longer to import than all of hadb-status.
+    import ssl
+
     found = _DESCRIBED.findall(said)
-    return [Certificate(subject, issuer, ssl.cert_time_to_seconds(end)) for issuer, end, subject in found]
+    seconds = ssl.cert_time_to_seconds
+    return [
+        Certificate(subject, issuer, seconds(end), seconds(start)) for issuer, start, end, subject in found
+    ]
 
 
 def chain(presented: list[Certificate], trusted: list[Certificate]) -> list[Certificate]:

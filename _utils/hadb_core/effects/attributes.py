@@ -6,7 +6,7 @@ import re
 
 from hadb_core import notices
 from hadb_core.errors import HadbError
-from hadb_core.process import RunAll, run
+from hadb_core.process import ANY_ANSWER, RunAll, run
 
 _HOST = re.compile(r'\bhost="([^"]*)"')
 _TIMEOUT = 10  # s
@@ -45,4 +45,4 @@ def publish(run_all: RunAll, name: str, value: str, node: str = "") -> bool:
 def _query(run_all: RunAll, name: str, scope: list[str]) -> str:
     # Where there is no such attribute, Pacemaker 2.1 and 3.0 exit with different codes.
     argv = ["attrd_updater", "--query", "--name", name, *scope]
-    return run(run_all, argv, answers=range(256), timeout=_TIMEOUT).out
+    return run(run_all, argv, answers=ANY_ANSWER, timeout=_TIMEOUT).out

@@ -21,7 +21,7 @@ _METRICS_INTERVAL = 10  # s
 _RETRY = 3  # s while Pacemaker takes no attributes
 
 Gauges = Mapping[str, tuple[float | None, str]]
-"""Value and help text by a metric's name without ``hadb_``."""
+"""Value and help text by a metric's name without ``hadb_``, and with its labels if it has any."""
 
 
 def seconds(*workers: Callable[[], object]) -> Iterator[None]:
@@ -63,13 +63,13 @@ class Reporter:
         """Have all attributes set again: Pacemaker loses them when it restarts."""
         self._published = {}
 
-    def export(self, gauges: Gauges) -> None:
+    def export(self, measure: Callable[[], Gauges]) -> None:
         """Write the metrics every few seconds, and at once after an attribute has changed."""
         if time.monotonic() < self._next_metrics:
             return
         self._next_metrics = time.monotonic() + _METRICS_INTERVAL
         with contextlib.suppress(OSError):
-            if not gauges:
+            if not (gauges := measure()):
                 self._metrics.unlink(missing_ok=True)
             elif METRICS.is_dir() and files.read(self._metrics) != exposition(gauges):
                 files.replace(self._metrics, exposition(gauges))
@@ -77,11 +77,13 @@ class Reporter:
 
 def exposition(gauges: Gauges) -> str:
     """Return metrics as node-exporter reads them."""
-    return "".join(
-        f"# HELP hadb_{name} {text}\n# TYPE hadb_{name} gauge\nhadb_{name} {value:.0f}\n"
-        for name, (value, text) in gauges.items()
-        if value is not None
-    )
+    lines: list[str] = []
+    for name, (value, text) in gauges.items():
+        family = f"hadb_{name.partition('{')[0]}"
+        if value is not None:
+            lines += [f"# HELP {family} {text}", f"# TYPE {family} gauge", f"hadb_{name} {value:.0f}"]
+    # The series of one metric share its first two lines.
+    return "".join(f"{line}\n" for line in dict.fromkeys(lines))
 
 
 def _pet_watchdog() -> None:

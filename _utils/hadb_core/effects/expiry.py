@@ -28,11 +28,11 @@ def read(settings: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-def first_end(run_all: RunAll, texts: Mapping[str, str]) -> tuple[str, float] | None:
-    """Return the setting and the end of the certificate that expires first; ``texts`` as of :func:`read`."""
+def first_end(run_all: RunAll, texts: Mapping[str, str]) -> tuple[str, pem.Certificate] | None:
+    """Return the setting and the certificate that expires first; ``texts`` as of :func:`read`."""
     presented, trusted = (
         pem.described(run(run_all, pem.DESCRIBE, stdin=texts[name]).out) if texts.get(name) else []
         for name in ("ssl_cert", "ssl_ca")
     )
     first = min(pem.chain(presented, trusted), key=lambda one: one.end, default=None)
-    return ("ssl_cert" if first in presented else "ssl_ca", first.end) if first else None
+    return ("ssl_cert" if first in presented else "ssl_ca", first) if first else None

@@ -11,7 +11,7 @@ from typing import Any
 
 from hadb_core import files, mounts
 from hadb_core.database import db_apparmor
-from hadb_core.storage import storage_ready
+from hadb_core.storage import storage_ready, storage_volume
 from hadb_core.storage.storage_volume import PACKAGE_DATADIR
 
 KERNEL = Path("/sys/kernel/security/apparmor")
@@ -51,6 +51,13 @@ def socket_made(path: str) -> int:
     except (FileNotFoundError, NotADirectoryError):
         return 0
     return found.st_mtime_ns if stat.S_ISSOCK(found.st_mode) else 0
+
+
+def hidden(point: str) -> list[str]:
+    """Return the files that a mount at a directory would hide; none while something is mounted there."""
+    place = Path(point)
+    entries = place.iterdir() if place.exists() and not place.is_mount() else ()
+    return storage_volume.hidden(point, {entry.name: entry.is_dir() for entry in entries})
 
 
 def link(point: str) -> str:

@@ -9,13 +9,13 @@ import xml.etree.ElementTree as ET
 from pathlib import Path
 
 from hadb_core import AGENT_STATE
+from hadb_core.checks import obstacles
 from hadb_core.effects import attributes, cluster
 from hadb_core.monitor.node import Node
 from hadb_core.notices import BAD, DEGRADED
 from hadb_core.pacemaker.cib_xml import transient_attributes
 from hadb_core.process import directly, run
 from hadb_core.resources import SERVER
-from hadb_core.status import obstacles
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 10, 160  # s between two starts of a server that keeps crashing
 _CALM = 900  # s without a crash that end a crash loop

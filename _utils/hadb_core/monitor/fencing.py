@@ -12,7 +12,6 @@ from typing import Any
 from hadb_core import files
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
-from hadb_core.findings import Finding, finding
 from hadb_core.monitor import reach
 from hadb_core.monitor.node import Node
 from hadb_core.pacemaker import cib_holds
@@ -26,7 +25,6 @@ _PROOF_LIFETIME = 10  # s
 # fence_hadb leaves its options there until the node that it has powered off is on again.
 _PENDING_POWER_ON = Path("/var/lib/hadb")
 _PENDING_LIFETIME = 900  # s; a node that has been off for longer may be off on purpose
-_SBD_PID = Path("/run/sbd.pid")
 _POWER_ON_TRIES, _POWER_ON_INTERVAL = 12, 10
 
 
@@ -71,17 +69,6 @@ class FenceTest:
             return True
         argv = ["stonith_admin", f"--query={device}", f"--timeout={_TEST_TIMEOUT}"]
         return run(directly, argv, answers=range(256), timeout=2 * _TEST_TIMEOUT).code == 0
-
-
-def missing_sbd(node: Node) -> Finding | None:
-    """Return that sbd does not run here although the pillar has SBD."""
-    if not node.sbd or Path("/proc", (files.read(_SBD_PID) or "").strip() or "none").exists():
-        return None
-    return finding(
-        "sbd-stopped",
-        f"sbd does not run on {node.name}, so a poison pill would not reset that node",
-        "`salt-run hadb.deploy` starts it",
-    )
 
 
 def finish_reboot(node: Node) -> None:

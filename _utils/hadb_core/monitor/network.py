@@ -12,9 +12,9 @@ import math
 import time
 from collections import deque
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
+from hadb_core.checks import network
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor import netlink, packets
@@ -22,7 +22,6 @@ from hadb_core.monitor.node import Node
 from hadb_core.notices import NO_GATEWAY, TOLD
 from hadb_core.process import directly, run
 
-_NICS = Path("/sys/class/net")
 # A switch with Dynamic ARP Inspection shuts a port down at 15 a second. ocf:hadb:address sends one more for each VIP.
 PACKETS_PER_LOOK = 3
 _WITNESSES, _CANDIDATES = 4, 32
@@ -97,7 +96,7 @@ class Segment:
 
     def look(self) -> None:
         """Send :data:`PACKETS_PER_LOOK` packets at most: one to a witness, the others as they are needed."""
-        self._has_carrier = _attribute(_NICS / self.nic / "carrier") == "1"
+        self._has_carrier = network.attribute(self.nic, "carrier") == "1"
         on_nic = netlink.addresses(self.nic)
         self._follow_vips([vip for vip in self.vips if vip in on_nic and ":" not in vip])
         sent = self._remind() or self._look_for_rival()
@@ -137,7 +136,7 @@ class Segment:
         vip = self._held[0]
         mac = packets.neighbours(self.nic, [vip]).get(vip)
         rivals = {one: other for one, other in self._rivals.items() if one != vip}
-        if mac and mac not in map(_attribute, _NICS.glob("*/address")):
+        if mac and mac not in (network.attribute(nic.name, "address") for nic in network.NICS.iterdir()):
             rivals[vip] = mac
         self._rivals = rivals
         return 1
@@ -205,10 +204,3 @@ def segments(node: Node) -> list[Segment]:
         segment.vips.append(str(ipaddress.ip_address(address)))
         segment.configured += [str(ipaddress.ip_address(host)) for host in node.witnesses.get(name, ())]
     return list(found.values())
-
-
-def _attribute(path: Path) -> str:
-    """Return a NIC's file in sysfs; that of the carrier cannot be read while the NIC is down."""
-    with contextlib.suppress(OSError):
-        return path.read_text(encoding="ascii").strip()
-    return ""

@@ -1,70 +1,34 @@
-"""What the monitor's probes share: the node's settings, its part in the cluster, and a clock."""
+"""What the monitor's probes share: the node, its part in the cluster, and a clock."""
 
 from __future__ import annotations
 
-import json
-import socket
 import time
-from dataclasses import dataclass, field
-from pathlib import Path
-from typing import Any
+from dataclasses import dataclass
 
-from hadb_core import files, notices
-from hadb_core.effects import places
-from hadb_core.monitor.reach import Reach
+from hadb_core.checks import node
+from hadb_core.effects import places, service_settings
+from hadb_core.monitor.reach import NO_SERVER, Reach
 
 _LONGEST_TICK = 3.0  # s
 
 
 @dataclass
-class Node:
-    """The settings of ``hadb.pacemaker.monitor``, and what the main loop keeps up to date.
-
-    database, backups
-        The server's flavour, account, port and paths, and the backup directory.
-    vips
-        By name: address, and this node's NIC for it.
-    ours
-        Addresses of the nodes and their BMCs, which say nothing about clients.
-    witnesses
-        By VIP: the hosts that the pillar names.
-    sbd
-        Whether the pillar has SBD.
-    agents
-        ``hadb`` or ``stock``.
-    """
-
-    nodes: list[str]
-    luns: list[str]
-    volume: str
-    mount_point: str
-    database: dict[str, Any]
-    backups: str
-    vips: dict[str, list[str]]
-    ours: list[str]
-    failover_after: int
-    witnesses: dict[str, list[str]] = field(default_factory=dict)
-    sbd: bool = False
-    agents: str = "hadb"
-    name: str = field(default_factory=socket.gethostname)
+class Node(node.Node):
+    """A node, with what the main loop keeps up to date."""
 
     def __post_init__(self) -> None:
-        self.other = next(name for name in self.nodes if name != self.name)
         self.in_cluster = False
         self.is_fit = False
         self.peer = Reach()
         self.peer_health = ""
         self.now = 0.0
         self._ticked = time.monotonic()
+        self.running_server = lambda: {} if self.peer.release == NO_SERVER else {"version": self.peer.release}
 
     def tick(self) -> None:
         """Advance ``now``. Time in which this process did not run is no time in which a probe has failed."""
         before, self._ticked = self._ticked, time.monotonic()
         self.now += min(self._ticked - before, _LONGEST_TICK)
-
-    def has_volume(self) -> bool:
-        """Return whether the logical volume is active here."""
-        return Path("/dev", self.volume).exists()
 
     def is_mounted(self) -> bool:
         """Return whether it is mounted too."""
@@ -80,4 +44,4 @@ class Node:
 
 def read() -> Node:
     """Return this node."""
-    return Node(**json.loads(files.text(notices.OF_SERVICE)))
+    return Node(**service_settings.read())

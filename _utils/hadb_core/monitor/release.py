@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import time
 
+from hadb_core.checks import heartbeat, table
 from hadb_core.effects import attributes, cluster
-from hadb_core.monitor import fencing, judge, votes
+from hadb_core.monitor import fencing, judge
 from hadb_core.monitor.disks import Disks
 from hadb_core.monitor.node import Node
 from hadb_core.notices import TOLD
@@ -61,9 +62,10 @@ def obstacle(node: Node) -> str:
     state = cluster.status(directly)
     if not state["cluster"]["with_quorum"]:
         return "the cluster has no quorum"
-    if no_vote := votes.missing_vote():
+    if no_vote := heartbeat.missing_vote(directly):
         return no_vote.found
     foreseen = forecast.takeover(directly, state, node.other)
     if foreseen["active"] != node.name:
         return "Pacemaker does not run the database here"
-    return next((f"{node.other} cannot take over: {one['found']}" for one in foreseen["obstacles"]), "")
+    decisive = (one for one in foreseen["obstacles"] if not table.only_informs(one["code"]))
+    return next((f"{node.other} cannot take over: {one['found']}" for one in decisive), "")

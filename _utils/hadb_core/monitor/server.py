@@ -107,9 +107,7 @@ class Server:
         """Return the parts of the instance that would stay on this node; none of them moves while a server runs."""
         # Some options are no variables, and the file may have changed since the start.
         settings = server_paths.configured(self._node.database["config_file"]) | self._session.places()
-        parts = (one for one in db_paths.uses(settings) if one.role == db_paths.INSTANCE)
-        followed = (one._replace(path=os.path.realpath(one.path)) for one in parts)
-        return [one for one in followed if not one.is_in(self._node.mount_point)]
+        return db_paths.misplaced(settings, self._node.mount_point, os.path.realpath)
 
     def _save_hot_pages(self) -> None:
         (is_wanted, size), (_, loading) = self._session.rows(_BUFFER_POOL)

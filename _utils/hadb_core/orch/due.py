@@ -38,6 +38,8 @@ def lacking(document: Mapping[str, Any], facts: Mapping[str, Any]) -> str:
     document, facts
         As in :func:`hadb_core.orch.preflight.check`; the facts hold :data:`TOPICS`, and ``clients`` where the database runs.
     """
+    if behind := [node for node, known in facts.items() if first_look.has_other_pillar(known, document)]:
+        return f"{behind[0]} has an older pillar than the master"
     unproven = (finding for proof in _PROOFS for finding in proofs.prove(proof, document, facts))
     return next((str(finding) for finding in (*unproven, *preflight.check(document, facts))), "")
 

@@ -7,7 +7,8 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from hadb_core import VERSION
-from hadb_core.findings import MINION, Finding
+from hadb_core.findings import DIGEST, MINION, Finding
+from hadb_core.pillar.document import digest
 
 # What the master itself works with; it has no use for the other modules, and some sites keep them off it.
 _MASTERS = re.compile(r"utils/hadb_|(modules|states|runners)/(hadb\w*|corosync)\.py$")
@@ -57,6 +58,11 @@ def stale(node: str, version: Mapping[str, Any]) -> Finding | None:
         f"{older} in the minion's memory",
         f"{first}`systemctl restart salt-minion` on {node}; the database keeps running",
     )
+
+
+def has_other_pillar(facts: Mapping[str, Any], document: Mapping[str, Any]) -> bool:
+    """Return whether a node has read its facts by another pillar. Modules up to 1.1 do not say by which."""
+    return DIGEST in facts and facts[DIGEST] != digest(document)
 
 
 def no_pillar(pillar: Mapping[str, Any], minion: str, master: bool, unreadable: Collection[str] = ()) -> str:

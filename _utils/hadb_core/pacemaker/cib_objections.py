@@ -10,12 +10,14 @@ import xml.etree.ElementTree as ET
 from collections.abc import Iterable
 
 from hadb_core.errors import Refused
-from hadb_core.findings import WARNING, Finding, finding
+from hadb_core.findings import Finding, finding
+
+IN_FORCE = "in-force"
 
 
 def objection(found: str, remedy: str, in_force: bool) -> Finding:
     """Return one reason why a cluster could not take a configuration; ``in_force``: it has that already."""
-    return finding("in-force" if in_force else "configuration", found, remedy)
+    return finding(IN_FORCE if in_force else "configuration", found, remedy)
 
 
 def warnings(found: Iterable[Finding]) -> list[str]:
@@ -24,7 +26,7 @@ def warnings(found: Iterable[Finding]) -> list[str]:
     Raises :class:`~hadb_core.errors.Refused` when anything is new, naming all of that.
     """
     found = list(found)
-    new = [str(one) for one in found if one.severity != WARNING]
+    new = [str(one) for one in found if one.code != IN_FORCE]
     if new:
         raise Refused("\n".join(new))
     return [f"Warning: {one}" for one in found]

@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from hadb_core import notices
-from hadb_core.findings import OUTAGES
 from hadb_core.resources import FILESYSTEM, SERVER, VOLUME
 
 LOST, FENCED, NOT_FENCED, FAILED, STOPPING, STARTED, NOT_STARTED, BOOTED, STALLED = (
@@ -21,7 +20,8 @@ UNSERVED, SERVED = "unserved", "served"
 """What hadb-monitor says of the active node's clients."""
 RUNNING = "running"
 """Pacemaker finds the server on a node, which may have been started under another name, as before an adoption."""
-_DOWN = "|".join(OUTAGES)
+# hadb-outage is "over", or the code of a finding whose severity is down.
+_DOWN = r"(?!over\b)[a-z-]+"
 _NODE = r"(?P<node>\w[\w.-]*)"
 _SAID = {
     LOST: rf"Node {_NODE} state is now lost",

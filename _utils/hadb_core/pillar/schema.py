@@ -188,9 +188,9 @@ STORAGE = record(
         )
         | {"example": 120},
         "failover_after": time(
-            "A node that alone has lost all paths gives the database up after this time, s, 11 at the earliest; where I/O hangs on living paths "
-            "not before twice the disks' command timeout. 0: only after `max_pause`, "
-            "which is the default where the pillar sets `no_path_retry` or the timeout of the filesystem's monitor.",
+            "If only the active node has lost its LUNs, it fails over after this time, s, and after 11 s at the earliest. "
+            "If I/O hangs on paths that look alive, it first waits twice the disks' command timeout. 0 waits for `max_pause`; "
+            "that is the default if the pillar sets `no_path_retry` or the timeout of the filesystem's monitor.",
             "s",
             0,
             1500,

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from hadb_core.findings import cleanup, runbook
+from hadb_core.checks import listing, table
+from hadb_core.findings import DOWN, ERROR, Finding, cleanup, runbook
 from hadb_core.resources import SERVER
 
 _CODES = {"OK": 0, "WARNING": 1, "DOWN": 2, "UNKNOWN": 3}
@@ -53,14 +55,52 @@ def line(
     if not takeover["ready"]:
         reason = next((_described(one, ";") for one in takeover["obstacles"]), "`salt-run hadb.verify`")
         return f"WARNING: {runs}, {node} cannot take over: {reason}"
-    if device := idle_fence(cluster, where):
-        why_not = bmc or f"{device} is stopped; fix {'its BMC' if device == f'fence-{where}' else 'it'}"
-        ready = [name for name, one in fences(cluster, where).items() if one["active"] and not one["failed"]]
-        could = f"could fence it only by {', '.join(ready)}" if ready else "cannot fence it"
-        return f"WARNING: {runs}, {node} {could}: {why_not}, then {cleanup(device)}{runbook('fence-device')}"
+    if idle := _idle_device(cluster, where, bmc):
+        return f"WARNING: {runs}, {node} {idle.found}, then {idle.remedy}{runbook(idle.code)}"
     for one in takeover.get("findings", ()):
         return f"WARNING: {runs}, {node} can take over; {_described(one, ':')}"
     return f"OK: {runs}, {node} can take over"
+
+
+def findings(
+    cluster: Mapping[str, Any] | None,
+    where: str,
+    takeover: Mapping[str, Any] | None,
+    why: Sequence[str],
+    bmc: str = "",
+) -> list[listing.Entry]:
+    """Return as data all that :func:`line` would choose from, given the same."""
+    foreseen = takeover or {}
+    reported = [_finding(one["node"], one) for one in foreseen.get("findings", ())]
+    obstacles = [_finding(foreseen["node"], one) for one in foreseen.get("obstacles", ())]
+    if cluster and where in cluster["nodes"] and (idle := _idle_device(cluster, where, bmc)):
+        obstacles.append(idle)
+    found = [*listing.entries(reported, DOWN), *listing.entries(obstacles, ERROR)]
+    # What the line says of Pacemaker's own state has no row, and gets the code of the proof that would fail.
+    word, _, said = line(cluster, where, takeover, why, bmc).partition(": ")
+    if word == "DOWN" and all(one["severity"] != DOWN for one in found):
+        return listing.entries([Finding("cluster", "placement", "", said, "`crm_mon -1rf`")], DOWN) + found
+    if word == "UNKNOWN" or (word != "OK" and not found):
+        return (
+            listing.entries([Finding("cluster", "cluster", "", said, "`salt-run hadb.verify`")], ERROR)
+            + found
+        )
+    return found
+
+
+def _finding(node: str, one: Mapping[str, Any]) -> Finding:
+    return Finding(node, one.get("code", "not-ready"), "", one["found"], one["remedy"])
+
+
+def _idle_device(cluster: Mapping[str, Any], where: str, bmc: str) -> Finding | None:
+    """Return that the other node lacks a device that fences the active one."""
+    if not (device := idle_fence(cluster, where)):
+        return None
+    why_not = bmc or f"{device} is stopped; fix {'its BMC' if device == f'fence-{where}' else 'it'}"
+    ready = [name for name, one in fences(cluster, where).items() if one["active"] and not one["failed"]]
+    could = f"could fence it only by {', '.join(ready)}" if ready else "cannot fence it"
+    passive = next((name for name in cluster["nodes"] if name != where), "")
+    return Finding(passive, "fence-device", "", f"{could}: {why_not}", cleanup(device))
 
 
 def idle_fence(cluster: Mapping[str, Any] | None, node: str) -> str:
@@ -92,4 +132,13 @@ def badness(status: str) -> int:
 
 def _described(finding: Mapping[str, Any], separator: str) -> str:
     # A node that still has the modules of 0.1.0 reports no code.
-    return f"{finding['found']}{separator} {finding['remedy']}{runbook(finding.get('code', ''))}"
+    code, node, said = finding.get("code", ""), finding.get("node", ""), finding["found"]
+    # A check that runs on either node does not say on which.
+    if (
+        (row := table.row(code))
+        and (row.function or code == "check-failed")
+        and node
+        and not re.search(rf"\b{re.escape(node)}\b", said)
+    ):
+        said += f" (on {node})"
+    return said + (f"{separator} {finding['remedy']}" if finding["remedy"] else "") + runbook(code)

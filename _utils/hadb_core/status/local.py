@@ -7,11 +7,12 @@ import socket
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core.checks import obstacles
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
 from hadb_core.process import RunAll, directly
 from hadb_core.resources import SERVER
-from hadb_core.status import forecast, headline, obstacles, standstill
+from hadb_core.status import forecast, headline, standstill
 
 
 def line(run_all: RunAll, state: Mapping[str, Any]) -> str:

@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 from hadb_core import files, notices
+from hadb_core.effects import service_settings
 from hadb_core.effects.attributes import asked
 from hadb_core.findings import Finding, finding
 from hadb_core.process import RunAll, run
@@ -16,19 +17,16 @@ _LONG_TOKEN = 4000  # ms; below it a silent node is given up about as soon as th
 def of_active(run_all: RunAll, node: str) -> list[Finding]:
     """Return what the active node finds wrong with the service and its backups."""
     found = _of_monitor(run_all, node)
-    if Path(notices.OF_BACKUP).exists():
+    if service_settings.of_backups():
         said = asked(run_all, notices.BACKUP, node)
         found += notices.read(said) if said else [notices.NO_ARCHIVER]
     return found
 
 
 def of_passive(run_all: RunAll, node: str) -> list[Finding]:
-    """Return what the passive node finds wrong with itself and with the VIPs, each code once."""
+    """Return what the passive node finds wrong with itself and with the VIPs."""
     found = [*notices.read(asked(run_all, notices.FITNESS, node)), *_of_monitor(run_all, node)]
-    first_of_code: dict[str, Finding] = {}
-    for one in found:
-        first_of_code.setdefault(one.code, one)
-    return list(first_of_code.values())
+    return list(dict.fromkeys(found))
 
 
 def _of_monitor(run_all: RunAll, node: str) -> list[Finding]:

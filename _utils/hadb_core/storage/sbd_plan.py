@@ -23,6 +23,16 @@ _NAME_SOFTDOG = f"write `watchdog: softdog` under {KEY} (docs/howto/sbd.md says 
 
 def obstacles(node: str, sbd: Wanted, seen: Seen) -> list[Finding]:
     """Return all that is wrong with a node's watchdog and with the LUN."""
+    if "lun" not in seen:
+        return [
+            Finding(
+                node,
+                CODE,
+                "",
+                f"its pillar has no {KEY}",
+                "give both nodes the master's hadb pillar in top.sls",
+            )
+        ]
     found = (*_of_watchdog(sbd, seen["watchdog"]), *_of_lun(sbd, seen["lun"]), *_of_daemon(sbd, seen))
     return [Finding(node, CODE, "", what, remedy) for what, remedy in found]
 

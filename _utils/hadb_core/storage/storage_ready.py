@@ -1,14 +1,13 @@
-"""Whether the storage would let this node run the database if the other one were lost now; for the proof "takeover"."""
+"""Whether the storage would let this node run the database if the other one were lost now. Pure."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from hadb_core.errors import Unreadable
 from hadb_core.findings import Finding, finding
-from hadb_core.storage.storage_plan import staying
 
 # Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
 _HIGH, _FULL = 85, 97
@@ -16,51 +15,8 @@ _HIGH, _FULL = 85, 97
 _DEAD = frozenset({"faulty", "down", "shaky", "i/o timeout", "removed"})
 
 
-def unfit(document: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Finding]:
-    """Yield each reason; nothing while the storage is well.
-
-    facts
-        ``halvm.readiness``.
-    """
-    wanted = staying(document["storage"]["luns"])
-    for lun in wanted:
-        yield from _paths(
-            lun["wwid"], facts["luns"].get(lun["wwid"]), document["storage"]["multipath"]["manage"]
-        )
-    if facts["volume"] and all(facts["luns"].get(lun["wwid"]) for lun in wanted):
-        yield from _group(document, facts["volume"])
-    point = document["storage"]["filesystem"]["mount_point"]
-    yield from linked(point, facts["mount_point"]["link"])
-    if facts["mount_point"]["foreign"]:
-        yield finding(
-            "mount-point",
-            f"{facts['mount_point']['foreign']} is mounted at {point}",
-            f"`umount {point}`: the database's volume needs that place",
-        )
-    elif facts["mount_point"]["entries"]:
-        names = ", ".join(facts["mount_point"]["entries"][:3])
-        yield finding(
-            "hidden-files",
-            f"there are files in {point} on the local disk: {names}",
-            "move them away: the volume hides them once it is mounted",
-        )
-    if facts.get("type") not in (None, "", wanted_type := document["storage"]["filesystem"]["type"]):
-        yield finding(
-            "filesystem-type",
-            f"the volume holds {facts['type']}, hadb:storage:filesystem:type is {wanted_type}: no node could mount it again",
-            f"write `type: {facts['type']}`, then `salt-run hadb.deploy`",
-        )
-    for place in facts["space"]:
-        yield from crowded(place, point)
-    if facts["errors"]:
-        yield finding(
-            "filesystem-errors",
-            f"the filesystem at {point} has recorded {facts['errors']} errors",
-            "check `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
-        )
-
-
-def _paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool) -> Iterator[Finding]:
+def paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool, most: int = 0) -> Iterator[Finding]:
+    """Yield what is wrong with the paths to a LUN; ``most`` is how many it has had."""
     if not lun:
         yield finding(
             "lun-unseen",
@@ -76,6 +32,13 @@ def _paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool) -> Iterato
             f"LUN {wwid} has {alive} of {len(lun['paths'])} paths: {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} dead",
             "`multipath -ll` shows them; check the cable, the switch and the port of the array",
         )
+    elif alive < most:
+        # Fibre Channel removes the device of a dead path after dev_loss_tmo.
+        yield finding(
+            "path-lost" if alive else "lun-unseen",
+            f"LUN {wwid} has {alive} of {most} paths: the kernel has removed the others",
+            "check the cable, the switch and the port of the array, or if that is intended, `systemctl restart hadb-monitor`",
+        )
     elif multipath and alive == 1:
         yield finding(
             "single-path",
@@ -90,8 +53,8 @@ def _paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool) -> Iterato
         )
 
 
-def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[Finding]:
-    name = document["storage"]["vg"]
+def group(name: str, nodes: Collection[str], volume: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield what is wrong with the volume group, given ``volume`` of ``halvm.readiness``."""
     if not volume["exists"]:
         yield finding(
             "volume-unseen",
@@ -100,27 +63,39 @@ def _group(document: Mapping[str, Any], volume: Mapping[str, Any]) -> Iterator[F
             or f"`vgs --foreign {name}` says why; `salt NODE state.apply hadb.storage` reads the partitions again",
         )
     elif volume["missing"]:
-        yield finding(
-            "volume-unseen",
-            f"volume group {name} lacks {volume['missing']} physical volumes",
-            "compare hadb:storage:luns with `pvs --foreign`",
-        )
-    elif volume["system_id"] not in document["nodes"]:
-        owner = volume["system_id"] or "nobody"
-        yield finding(
-            "volume-foreign",
-            f"volume group {name} belongs to {owner}, which is not a node of this cluster",
-            "`salt-run hadb.verify` says how to take it back",
-        )
+        found = f"volume group {name} lacks {volume['missing']} physical volumes"
+        yield finding("volume-unseen", found, "compare hadb:storage:luns with `pvs --foreign`")
+    elif volume["system_id"] not in nodes:
+        found = f"volume group {name} belongs to {volume['system_id'] or 'nobody'}, which is not a node of this cluster"
+        yield finding("volume-foreign", found, "`salt-run hadb.verify` says how to take it back")
 
 
-def linked(point: str, target: str) -> Iterator[Finding]:
-    """Yield what is wrong with an answer of :func:`hadb_core.effects.places.link`."""
-    if target:
+def mount_point(point: str, seen: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield what is in the volume's way, given ``mount_point`` of ``halvm.readiness``."""
+    if seen["link"]:
+        found = f"{point} leads to {seen['link']} by a symbolic link"
+        yield finding("mount-point", found, f"make {point} a directory of its own")
+    if seen["foreign"]:
+        remedy = f"`umount {point}`: the database's volume needs that place"
+        yield finding("mount-point", f"{seen['foreign']} is mounted at {point}", remedy)
+    elif seen["entries"]:
+        found = f"there are files in {point} on the local disk: {', '.join(seen['entries'][:3])}"
+        yield finding("hidden-files", found, "move them away: the volume hides them once it is mounted")
+
+
+def filesystem(point: str, wanted_type: str, seen: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield what is wrong with the mounted volume, given ``type`` and ``errors`` of ``halvm.readiness``."""
+    if seen["type"] not in ("", wanted_type):
         yield finding(
-            "mount-point",
-            f"{point} leads to {target} by a symbolic link",
-            f"make {point} a directory of its own",
+            "filesystem-type",
+            f"the volume holds {seen['type']}, hadb:storage:filesystem:type is {wanted_type}: no node could mount it again",
+            f"write `type: {seen['type']}`, then `salt-run hadb.deploy`",
+        )
+    if seen["errors"]:
+        yield finding(
+            "filesystem-errors",
+            f"the filesystem at {point} has recorded {seen['errors']} errors",
+            "check `journalctl -k -g EXT4-fs`; then stop the database and run `e2fsck -f` on the volume",
         )
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from scenario.at_once import of_each
-from scenario.formula.pillars import refresh, saying
+from scenario.formula.interrupt import wait_minions
+from scenario.formula.pillars import saying
 from scenario.lab import Lab
 from scenario.session import build
 from scenario.stage import heal, wait_whole
@@ -54,4 +55,4 @@ def _fail_over(lab: Lab) -> None:
     heal(lab)
     hurry(lab)
     wait_whole(lab)
-    refresh(lab)
+    wait_minions(lab)

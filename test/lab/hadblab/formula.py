@@ -71,9 +71,6 @@ def push(run: RunDir, topology: Topology, pillar: Path, progress: Callable[[str]
         changed = {key for key, mark in now.items() if before.get(key) != mark}
         if changed:
             _push(run, topology, pillar, changed, progress)
-            # What was never pushed no minion can remember.
-            if before and "pillar" in changed:
-                _refresh_pillar(run, topology)
             write_json(run.pushed, now)
 
 
@@ -91,13 +88,6 @@ def _push(
     if "modules" in changed:
         ssh.call(run, master, "salt-run", "saltutil.sync_all", timeout=_SYNC_SECONDS)
         progress("modules synced on the master")
-
-
-def _refresh_pillar(run: RunDir, topology: Topology) -> None:
-    """Make running minions drop the old pillar; one that is away gets it when it returns."""
-    names = ",".join(node.name for node in topology.of_role("node"))
-    refresh = ["salt", "--out=quiet", "-t", "5", "--list", names, "saltutil.refresh_pillar", "wait=True"]
-    ssh.call(run, topology.master.name, *refresh, check=False)
 
 
 def _files(checkout: Path, trees: tuple[str, ...]) -> Iterator[Path]:

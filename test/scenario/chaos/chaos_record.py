@@ -10,7 +10,7 @@ from pathlib import Path
 
 from scenario.chaos.chaos_plan import Step
 from scenario.faults.fault_cases import coverage
-from scenario.results import Result, clock
+from scenario.results import RELEASE, Result, clock
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN, verdict
 
 _CHECKOUT = Path(__file__).resolve().parents[3]
@@ -62,6 +62,7 @@ class Record:
     plan: str
     outcomes: list[Outcome] = field(default_factory=list)
     replayed: list[Outcome] = field(default_factory=list)
+    release: str = RELEASE
 
     @property
     def which(self) -> tuple[int, int, str]:

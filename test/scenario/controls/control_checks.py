@@ -21,7 +21,12 @@ _CALLS = 5
 
 def sentences(answer: Any) -> list[str]:
     """Return what a runner such as ``hadb.verify`` complains about, a line each."""
-    lines = (line for text in _texts(answer) if text not in _FINE for line in text.splitlines())
+    said = (
+        {key: value for key, value in answer.items() if key != "findings"}
+        if isinstance(answer, dict)
+        else answer
+    )
+    lines = (line for text in _texts(said) if text not in _FINE for line in text.splitlines())
     return [line for line in lines if not is_lone_level(line)]
 
 

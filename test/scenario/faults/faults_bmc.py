@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from scenario.faults.faults import freeze_active
-from scenario.formula.pillars import saying
+from scenario.formula.pillars import refresh, saying
 from scenario.formula.salt_result import failed, minions
 from scenario.lab import document
 from scenario.scenario import FAILOVER, Scenario
@@ -30,6 +30,7 @@ def _change(stage: Stage, more: dict[str, str]) -> None:
     """Let the passive node give the active one's BMC the pillar's new password."""
     address = stage.lab.pillar["nodes"][stage.active]["bmc"]["address"]
     with saying(stage.lab, {"hadb:fencing:privlvl": "administrator", **more}):
+        refresh(stage.lab)
         done = stage.lab.verb(
             "salt", "--out=json", "--static", "-t", "60", stage.passive, "ipmitool.change_password", address
         )

@@ -9,7 +9,7 @@ from scenario.client.loader import DENIED, login
 from scenario.faults.faults import POLL, SEEN_SECONDS
 from scenario.formula import digest
 from scenario.formula.interrupt import wait_minions
-from scenario.formula.pillars import saying
+from scenario.formula.pillars import refresh, saying
 from scenario.formula.salt_result import changed, failed, minions, orchestration
 from scenario.functions.function_call import SPARE
 from scenario.lab import ORCHESTRATION_SECONDS, document
@@ -187,6 +187,7 @@ def _change_bmc(stage: Stage, more: dict[str, Any]) -> None:
     """Let the passive node give the active one's BMC the pillar's new password."""
     address = stage.lab.pillar["nodes"][stage.active]["bmc"]["address"]
     with saying(stage.lab, {"hadb:fencing:privlvl": "administrator", **more}):
+        refresh(stage.lab)
         done = stage.lab.verb("salt", "--out=json", "--static", "-t", "60", stage.passive, "ipmitool.change_password", address)
     answer = document(done)[stage.passive]
     assert isinstance(answer, dict) and answer["proven"] is True, answer

@@ -126,7 +126,7 @@ WAYS = (
     Way("the mount point is a link", "symbolic link", "mv /dbmnt /srv/unfit && ln -s /srv/unfit /dbmnt",
         "rm /dbmnt && mv /srv/unfit /dbmnt"),
     Way("without a server", "server.* is .*installed", f"chmod a-x {_SERVER}", f"chmod a+x {_SERVER}"),
-    Way("without an agent", "agents? .*server", f"mv {_AGENT} /root", f"mv /root/server {_AGENT}", stuck=True),
+    Way("without an agent", "agent .*server is missing", f"mv {_AGENT} /root", f"mv /root/server {_AGENT}", stuck=True),
     Way("joined without an agent", "could not be probed there",
         f"mv {_AGENT} /root; systemctl restart pacemaker; {_LOOKED}; mv /root/server {_AGENT}", "crm resource cleanup db-server {passive}"),
     edited("a setting misspelt", "max_conections", "/etc/hadb/my.cnf", "echo max_conections=500 >>{0}"),
@@ -157,7 +157,9 @@ def become_unfit(stage: Stage, way: Way) -> None:
     )
     with _hurt(stage, way):
         told, harmless = _filled(stage, way.told), way in HARMLESS
-        if not harmless:
+        # It takes a login to compare time zones, so only verify does.
+        in_status = "time zone" not in told
+        if in_status:
             until(
                 lambda: re.search(told, _headline(stage)),
                 _TOLD,
@@ -171,7 +173,8 @@ def become_unfit(stage: Stage, way: Way) -> None:
             POLL,
         )
         line = _headline(stage)
-        assert line.startswith("OK: ") == harmless, line
+        assert line.startswith("OK: ") != in_status, line
+        assert not harmless or "can take over" in line, line
         # A planned move needs no fencing.
         moves = lab.runner("switchover", "test=True")
         assert ("error" in moves) == ("cannot take over" in line), (line, moves)

@@ -8,6 +8,7 @@ from scenario.faults import (
     faults,
     faults_address,
     faults_bmc,
+    faults_checks,
     faults_cluster,
     faults_database,
     faults_fencing,
@@ -33,6 +34,7 @@ _OTHERS: tuple[Scenario, ...] = (
     *faults_formula.SCENARIOS, *faults_settings.SCENARIOS,
     *faults_address.SCENARIOS, *faults_bmc.SCENARIOS, *faults_unfit.SCENARIOS, *faults_upgrade.SCENARIOS,
     *faults_patience.SCENARIOS, *faults_serving.SCENARIOS, *faults_monitor.SCENARIOS, *faults_port.SCENARIOS,
+    *faults_checks.SCENARIOS,
 )  # fmt: skip
 # The scenarios of `make test-all` come first.
 ALL: tuple[Scenario, ...] = tuple(sorted((*faults.SCENARIOS, *_OTHERS), key=lambda one: one.tier == "faults"))

@@ -57,21 +57,16 @@ def send(lab: Lab, more: More) -> None:
 
 @contextmanager
 def saying(lab: Lab, more: More) -> Iterator[None]:
-    """Let the pillar say more for a while, also to the minions' functions."""
+    """Let the master's pillar say more for a while. No minion is told: runners and runs of states need none."""
     try:
-        _tell(lab, more)
+        send(lab, more)
         yield
     finally:
-        _tell(lab, {})
-
-
-def _tell(lab: Lab, more: More) -> None:
-    send(lab, more)
-    refresh(lab)
+        send(lab, {})
 
 
 def refresh(lab: Lab) -> None:
-    """Let every minion have the master's pillar."""
+    """Let every minion have the master's pillar, as the manual asks before a function is called on one."""
     # A node that was fenced a moment ago has no minion yet.
     words = ("salt", "--out=quiet", "*", "saltutil.refresh_pillar", "wait=True")
     until(

@@ -167,12 +167,10 @@ class Player:
                             "findings": findings})  # fmt: skip
 
     def _pillar(self, call: Call, more: Mapping[str, Any]) -> None:
-        """Let the node's pillar say more than the lab's, or nothing more; for the master that of both nodes."""
+        """Let the pillar say more than the lab's, or nothing more. Only a node's own functions need a refresh."""
         pillars.send(self._lab, more)
-        if call.on == MASTER:
+        if call.on != MASTER or not more:
             pillars.refresh(self._lab)
-        else:
-            self._salt.one(self.known.node(call.on), "saltutil.refresh_pillar", wait=True)
 
 
 def _short(value: Any) -> str:

@@ -69,6 +69,7 @@ NODE = (
          shows="tar -xzOf /var/lib/hadb/report.tar.gz cluster/cib.xml | grep -q '<cib '"),
     Call("hadb.collected", PASSIVE, {}, lambda a, k: a.startswith("H4sI"), undo="rm -r /var/lib/hadb"),
     Call("hadb.duty", PASSIVE, {}, lambda a, k: a["here"] is False),
+    Call("hadb.service_settings", PASSIVE, {}, lambda a, k: a["links"] == ["vec1", "vec2"] and a["luns"] == [k.wwid]),
     Call("hadb.interfaces", PASSIVE, {}, lambda a, k: a == {"vec1": "vec1", "vec2": "vec2", "vec0": "vec0"}),
     Call("hadb.duty", ACTIVE, {}, lambda a, k: a["here"] is True),
     # A package is unpacked and not configured, as after a power cut.
@@ -117,7 +118,7 @@ RUNNER = (
     Runner("hadb.status", MASTER, {}, lambda a, k: a["database"] == k.active and set(a["vips"].values()) == {k.active}
            and a["fencing"] == k.lab.fences and a["holds"] == []),
     Runner("hadb.check", MASTER, {}, lambda a, k: a["pillar"] == "valid" and a["preflight"] == "passed"),
-    Runner("hadb.verify", MASTER, {}, lambda a, k: all(one == "proven" or is_lone_level(one) for one in a.values())),
+    Runner("hadb.verify", MASTER, {}, lambda a, k: all(key == "findings" or one == "proven" or is_lone_level(one) for key, one in a.items())),
     Runner("hadb.pending", MASTER, {}, lambda a, k: a == {"waiting": {}}),
     Runner("hadb.rotate", MASTER, {}, lambda a, k: a["result"] == "the pillar replaces no password"),
     Runner("hadb.rotate", MASTER, {"key": True}, lambda a, k: a["result"] == "Corosync has a new key, and all checks pass"),

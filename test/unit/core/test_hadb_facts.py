@@ -15,6 +15,8 @@ from hadb_core.errors import CommandFailed, Refused
 from refusal import refused
 from support import own_clock
 
+READ_BY = {"digest": facts.system("db1")["digest"]}
+
 
 @pytest.fixture
 def node(monkeypatch):
@@ -106,10 +108,10 @@ def test_the_other_node_s_bmc_is_asked(monkeypatch, installed):
     monkeypatch.setattr(one.facts.salt.utils.path, "which", lambda name: name if installed else None)
     known = one.facts.facts(["bmc", "cipher_zero"])
     if installed:
-        assert known == {"bmc": {"power": "on", "faults": []}, "cipher_zero": {"refused": True}}
+        assert known == {"bmc": {"power": "on", "faults": []}, "cipher_zero": {"refused": True}, **READ_BY}
         assert asked == [PILLAR["hadb"]["nodes"]["db2"]["bmc"]["address"]]
     else:
-        assert known == {"bmc": {"not_installed": True}, "cipher_zero": {"not_installed": True}}
+        assert known == {"bmc": {"not_installed": True}, "cipher_zero": {"not_installed": True}, **READ_BY}
 
 
 def test_every_account_that_may_come_from_anywhere_is_tried_at_every_vip(monkeypatch):
@@ -142,28 +144,11 @@ def test_reservations_are_asked_for_only_where_there_shall_be_any(monkeypatch):
         "halvm.paths": lambda wwids: [{"wwid": one, "paths": ["sda", "sdb"]} for one in wwids],
         "halvm.reservations": reservations,
     }
-    assert (
-        Node(monkeypatch, **functions).facts.facts(["reservations"]) == {"reservations": {}} and asked == []
-    )
+    assert Node(monkeypatch, **functions).facts.facts(["reservations"])["reservations"] == {} and asked == []
     wanted = copy.deepcopy(PILLAR)
     wanted["hadb"]["fencing"]["reservations"] = True
     known = Node(monkeypatch, wanted, **functions).facts.facts(["reservations"])
-    assert known == {"reservations": {wwid: {"keys": ["0x1"], "held": None, "paths": 2}}} and asked == [wwid]
-
-
-def test_a_module_that_cannot_tell_does_not_hide_what_the_others_say(monkeypatch):
-    path = {"found": "1 of 2 paths", "remedy": "`multipath -ll`", "warning": True}
-
-    def fails(settings):
-        raise KeyError("resources")
-
-    functions = {
-        "pacemaker.unfit": fails,
-        "halvm.unfit": lambda settings: [path],
-        "dbnode.unfit": lambda settings: [],
-    }
-    told, other = Node(monkeypatch, **functions).facts.facts(["unfit"])["unfit"]
-    assert other == path and told["warning"] and told["found"].startswith("pacemaker.unfit cannot tell")
+    assert known["reservations"] == {wwid: {"keys": ["0x1"], "held": None, "paths": 2}} and asked == [wwid]
 
 
 def test_a_topic_that_crashes_is_an_error_and_an_unknown_one_fails_so_that_the_master_syncs(monkeypatch):
@@ -172,7 +157,7 @@ def test_a_topic_that_crashes_is_an_error_and_an_unknown_one_fails_so_that_the_m
 
     one = Node(monkeypatch, **{"pacemaker.takeover": crashes})
     known = one.facts.facts(["cluster", "takeover"])
-    assert known == {"cluster": BLANK, "takeover": {"error": "TypeError: no xml"}}
+    assert known == {"cluster": BLANK, "takeover": {"error": "TypeError: no xml"}, **READ_BY}
     with refused(
         Refused,
         snapshot("hadb on this minion does not know the topics weather. What to do: `salt-run hadb.check`"),

@@ -10,6 +10,7 @@ from inline_snapshot import snapshot
 from salt.client import LocalClient
 
 from hadb_core.errors import Refused
+from hadb_core.pillar.document import digest
 from refusal import refused
 from support import load
 
@@ -110,12 +111,32 @@ def test_facts_of_nodes_that_were_never_synced():
     assert master.questions == ["hadb.facts", "hadb.version", *SYNC, "hadb.version", "hadb.facts"]
 
 
-def test_a_node_whose_function_fails_though_its_modules_are_right_is_not_asked_again():
+def test_a_node_whose_function_fails_though_its_modules_are_right_gets_the_pillar_and_is_asked_once_more():
     master = FakeMaster(hadb_facts={"db1": {"cluster": {}}, "db2": BROKEN}, hadb_version={"db2": GOOD})
     assert master.module.facts(["cluster"]) == snapshot(
         {"db2": {"minion": {"error": "no pillar. What to do: this", "remedy": ""}}, "db1": {"cluster": {}}}
     )
-    assert master.questions == ["hadb.facts", "hadb.version"]
+    assert master.questions == ["hadb.facts", "hadb.version", "hadb.facts"]
+    assert master.asked[1][2]["kwarg"] == {"refresh": True}
+
+
+def test_a_node_with_an_older_pillar_gets_the_masters_and_is_asked_again():
+    current = {"sbd": "new", "digest": digest(FakeMaster().settings)}
+    answers = [{"db1": current, "db2": {"sbd": "old", "digest": "0123"}}, {"db2": current}]
+    master = FakeMaster(hadb_facts=answers, hadb_version=both(GOOD))
+    assert master.module.facts(["sbd"]) == both(current)
+    assert [(function, minions) for function, minions, _ in master.asked[1:]] == [
+        ("hadb.version", ["db2"]),
+        ("hadb.facts", ["db2"]),
+    ]
+    assert master.asked[1][2]["kwarg"] == {"refresh": True}
+
+
+def test_an_invalid_pillar_stays_on_the_master():
+    master = FakeMaster(hadb_facts=both({"digest": "0123"}))
+    master.faults = ["hadb:vips: is missing"]
+    master.module.facts([])
+    assert master.questions == ["hadb.facts"]
 
 
 def test_a_silent_node_is_waited_for_once():

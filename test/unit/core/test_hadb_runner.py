@@ -32,6 +32,11 @@ NEW = ("salt/job/1/new", {"fun": "state.sls", "arg": ["hadb"], "minions": ["db1"
 RET = ("salt/job/1/ret/db1", {"fun": "state.sls", "return": {"a": {"result": True, "changes": {}}}})
 
 
+def said(result):
+    """A result without its findings as data."""
+    return {key: value for key, value in result.items() if key != "findings"}
+
+
 class Master:
     """The master: ``events`` come over its bus, ``nodes`` answer its questions, ``pillar`` is its own.
 
@@ -265,6 +270,7 @@ def test_the_status_says_what_runs_where(master):
         "waits_for": [],
         "failures": [],
         "holds": [],
+        "findings": [],
     }
     assert master.topics == [[["cluster", "takeover", "fenced"]]]
 
@@ -298,7 +304,7 @@ def test_the_status_tells_a_node_without_cluster_and_asks_the_other_one(master, 
 
 
 def test_what_no_node_knows_is_unknown_not_stopped(master):
-    assert master.runner.status() == snapshot(
+    assert said(master.runner.status()) == snapshot(
         {
             "cluster": "UNKNOWN: cannot tell where the database is; see nodes",
             "nodes": {
@@ -342,7 +348,7 @@ PROVEN = dict.fromkeys(proofs.TOPICS.keys() - {"sbd"}, "proven") | {"warnings": 
 
 def test_every_proof_is_made_and_said_to_hold(master):
     master.facts = whole()
-    assert master.runner.verify() == PROVEN
+    assert said(master.runner.verify()) == PROVEN
     assert set(master.topics[0][0]) == {
         "takeover",
         *(one for topics in proofs.TOPICS.values() for one in topics),
@@ -352,7 +358,7 @@ def test_every_proof_is_made_and_said_to_hold(master):
 def test_a_proof_that_does_not_hold_is_told_beside_the_others_and_ends_salt_run_with_1(master):
     master.facts = whole()
     master.facts["db2"]["bmc"] = {"power": "off"}
-    shown = master.runner.verify()
+    shown = said(master.runner.verify())
     assert shown.pop("fencing") == (
         snapshot(
             "db2, fencing: expected the BMC of db1 to answer 'power is on'; found off. What to do: check address, account and password under hadb:nodes:db1:bmc, and that IPMI over LAN is enabled"
@@ -364,7 +370,7 @@ def test_a_proof_that_does_not_hold_is_told_beside_the_others_and_ends_salt_run_
 @pytest.mark.parametrize("verb", ["status", "verify", "check"])
 def test_a_master_without_pillar_is_told_where_to_give_it(master, verb):
     master.pillar = {}
-    (told,) = (text for key, text in getattr(master.runner, verb)().items() if key != "retcode")
+    (told,) = (text for key, text in said(getattr(master.runner, verb)()).items() if key != "retcode")
     assert (told if isinstance(told, str) else told[0]) == snapshot(
         "the master has no hadb pillar of its own. What to do: name the cluster by one of its minions, as in `salt-run hadb.check db1` and `salt-run state.orchestrate hadb.orch pillar='{hadb_cluster: db1}'`; or give it the nodes' pillar: in the pillar's top.sls, below `base:`, add `'*_master': [hadb]`"
     )
@@ -473,7 +479,7 @@ def test_a_standby_on_purpose_is_said_once_and_is_no_failure(master):
         known["nodes"]["db2"]["standby"] = True
         known["resources"]["fence-db1"] |= {"active": False, "node": ""}
     told = "db2, standby: the node is in standby. What to do: `crm node online db2`"
-    assert master.runner.verify() == PROVEN | {"warnings": f"{told}\n{LONE}"}
+    assert said(master.runner.verify()) == PROVEN | {"warnings": f"{told}\n{LONE}"}
 
 
 def test_a_silent_minion_of_a_node_that_is_online_is_told_so(master):
@@ -485,7 +491,7 @@ def test_a_silent_minion_of_a_node_that_is_online_is_told_so(master):
 
 def test_a_silent_node_is_told_once(master):
     master.facts = whole() | {"db2": SILENT}
-    assert master.runner.verify() == snapshot(
+    assert said(master.runner.verify()) == snapshot(
         {
             "nodes": "db2, minion: no answer from its Salt minion. What to do: check that the node is up and salt-minion is running",
             "volume": "not checked: both nodes have to answer",
@@ -504,7 +510,7 @@ def test_a_silent_node_is_told_once(master):
 def test_an_old_master_is_told_before_its_pillar_is_judged(master):
     master.nodes.own = {**OTHER, "outdated": ["utils/hadb_core/plan.py"]}
     master.pillar = {"hadb": {"new_key": 1}}
-    assert master.runner.check() == snapshot(
+    assert said(master.runner.check()) == snapshot(
         {
             "master": "the master's own copy of hadb is older than the formula in its file_roots (utils/hadb_core/plan.py). What to do: `salt-run saltutil.sync_all`, then run this again",
             "retcode": 1,
@@ -515,7 +521,7 @@ def test_an_old_master_is_told_before_its_pillar_is_judged(master):
 
 def test_the_check_lets_good_nodes_pass(master):
     master.facts = whole()
-    assert master.runner.check() == {"pillar": "valid", "preflight": "passed", "warnings": [LONE]}
+    assert said(master.runner.check()) == {"pillar": "valid", "preflight": "passed", "warnings": [LONE]}
     assert master.topics == [[["system", "luns", "sbd", "bmc", "cipher_zero", "configuration", "settings"]]]
 
 
@@ -540,7 +546,7 @@ def test_the_check_says_what_blank_nodes_cannot_tell(master):
 def test_the_check_names_what_speaks_against_going_on(master):
     master.facts = whole()
     master.facts["db1"]["system"]["hostname"] = "web1"
-    assert master.runner.check() == snapshot(
+    assert said(master.runner.check()) == snapshot(
         {
             "pillar": "valid",
             "warnings": [
@@ -554,7 +560,7 @@ def test_the_check_names_what_speaks_against_going_on(master):
 
 def test_a_broken_pillar_is_told_before_any_node_is_asked(master):
     master.pillar["hadb"]["bootstrap_node"] = "db9"
-    assert master.runner.check() == snapshot(
+    assert said(master.runner.check()) == snapshot(
         {
             "pillar": [
                 "hadb:bootstrap_node: is 'db9', but must be one of the nodes db1 and db2; write `bootstrap_node: db1`"
@@ -573,3 +579,49 @@ def test_a_minion_made_for_its_functions_is_closed(master):
 
 def test_it_is_called_hadb(master):
     assert master.runner.__virtual__() == "hadb"
+
+
+def listed(result):
+    return [(one["code"], one["severity"], one["node"]) for one in result["findings"]]
+
+
+def test_scripts_get_silent_minions_and_a_stopped_database_as_data(master):
+    silent = [("minion", "warning", "db1"), ("minion", "warning", "db2")]
+    assert listed(master.runner.status()) == [("cluster", "error", "cluster"), *silent]
+    assert listed(master.runner.verify()) == [("minion", "error", "db1"), ("minion", "error", "db2")]
+    master.facts = both({"cluster": cluster(owner=None)})
+    assert listed(master.runner.status()) == [("placement", "down", "cluster")]
+
+
+def test_scripts_get_what_the_check_finds_as_data(master):
+    master.facts = whole()
+    master.facts["db1"]["system"]["hostname"] = "web1"
+    wrong_name, lone_level = master.runner.check()["findings"]
+    assert wrong_name == {
+        "code": "name",
+        "severity": "error",
+        "node": "db1",
+        "found": "expected host name db1; found web1",
+        "remedy": "the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
+    }
+    assert lone_level["code"] == "one-fencing-level" and lone_level["remedy"].startswith(
+        "add hadb:fencing:sbd"
+    )
+    master.pillar["hadb"]["bootstrap_node"] = "db9"
+    assert listed(master.runner.check()) == [("pillar", "error", "cluster")]
+
+
+def test_a_terminal_does_not_show_findings_twice(master, monkeypatch):
+    master.facts = whole()
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    master.runner.__opts__["fun"] = "hadb.verify"
+    assert "findings" not in master.runner.verify()
+    master.runner.__opts__["output"] = "json"
+    assert "findings" in master.runner.verify()
+
+
+def test_a_node_that_keeps_a_pillar_without_sbd_is_a_finding_and_no_traceback(master):
+    master.facts = whole()
+    master.pillar["hadb"]["fencing"]["sbd"] = {"wwid": "360014052000000000000000000000000"}
+    assert "its pillar has no hadb:fencing:sbd" in master.runner.verify()["sbd"]
+    assert "its pillar has no hadb:fencing:sbd" in master.runner.check()["preflight"]

@@ -27,7 +27,7 @@ def test_an_account_is_found_where_the_directory_does_not_list_it(monkeypatch):
 
 def test_memory_is_compared_before_a_server_is_installed(monkeypatch):
     monkeypatch.setattr("hadb_core.effects.db_client.which", lambda _names: "")
-    site, module = document(), load("_modules/dbtrial.py")
+    site, module = document(), load("_modules/dbtrial.py", salt={"cmd.run_all": None})
     assert module.of_pillar(site) == []
     site["database"]["settings"]["innodb_buffer_pool_size"] = "100T"
     (fault,) = module.of_pillar(site)

@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 from inline_snapshot import snapshot
 
-from documents import document
+from hadb_core.checks import table
+from hadb_core.corosync import corosync_ready
 from support import load
 
 UP = {"id": 0, "addr": "172.16.1.1", "peers": {"db2": True}}
@@ -15,21 +16,16 @@ DOWN = {"id": 1, "addr": "172.16.2.1", "peers": {"db2": False}}
 SETTLED = {"impact": "none", "changes": {}}
 
 
-def ask(
-    monkeypatch: pytest.MonkeyPatch, membership: dict[str, Any], pending: dict[str, Any] = SETTLED
-) -> Any:
-    functions = {"corosync.membership": lambda: membership, "corosync.pending": lambda: pending}
-    module = load("_modules/corosync_daemon.py", salt=functions)
-    monkeypatch.setattr(module.socket, "gethostname", lambda: "db1")
-    return module.unfit(document())
+def ask(membership: dict[str, Any], pending: dict[str, Any] = SETTLED) -> Any:
+    return [table.returned(one) for one in corosync_ready.unfit(membership, pending, ["vec1", "vec2"], "db2")]
 
 
 def member(*links: dict[str, Any], members: tuple[str, ...] = ("db1", "db2")) -> dict[str, Any]:
     return {"running": True, "members": list(members), "links": list(links)}
 
 
-def test_a_link_that_is_down_is_named_by_its_interface(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert ask(monkeypatch, member(UP, DOWN)) == snapshot(
+def test_a_link_that_is_down_is_named_by_its_interface() -> None:
+    assert ask(member(UP, DOWN)) == snapshot(
         [
             {
                 "code": "link-down",
@@ -41,14 +37,12 @@ def test_a_link_that_is_down_is_named_by_its_interface(monkeypatch: pytest.Monke
     )
 
 
-def test_a_change_that_needs_a_restart_is_told_before_a_node_restarts_alone(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_change_that_needs_a_restart_is_told_before_a_node_restarts_alone() -> None:
     change = {
         "impact": "restart",
         "changes": {"totem.interface[0].mcastport": {"old": "5405", "new": "6000"}},
     }
-    assert ask(monkeypatch, member(UP), change) == snapshot(
+    assert ask(member(UP), change) == snapshot(
         [
             {
                 "code": "corosync-restart-due",
@@ -65,10 +59,8 @@ def test_a_change_that_needs_a_restart_is_told_before_a_node_restarts_alone(
     [{"running": False}, member(UP), member(DOWN, members=("db1",))],
     ids=["not running", "healthy", "the other node boots"],
 )
-def test_nothing_is_said_where_nothing_is_wrong_with_the_links(
-    monkeypatch: pytest.MonkeyPatch, membership: dict[str, Any]
-) -> None:
-    assert ask(monkeypatch, membership) == []
+def test_nothing_is_said_where_nothing_is_wrong_with_the_links(membership: dict[str, Any]) -> None:
+    assert ask(membership) == []
 
 
 def test_what_corosync_will_start_with_has_a_fingerprint() -> None:

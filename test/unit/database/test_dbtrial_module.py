@@ -12,7 +12,7 @@ import pytest
 from inline_snapshot import snapshot
 
 from hadb_core.database import db_server, db_trial
-from hadb_core.effects import db_client
+from hadb_core.effects import db_client, option_trial
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from support import load
 
@@ -62,9 +62,9 @@ def judged(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., lis
     ) -> list[str]:
         module = load("_modules/dbtrial.py", salt={"cmd.run_all": run_all})
         (tmp_path / "meminfo").write_text(memory)
-        monkeypatch.setattr(module, "_MEMORY", tmp_path / "meminfo")
-        monkeypatch.setattr(module, "_ACCEPTED", str(tmp_path / "accepted"))
-        monkeypatch.setattr(module, "_PACKAGES", str(tmp_path / "packages"))
+        monkeypatch.setattr(option_trial, "MEMORY", str(tmp_path / "meminfo"))
+        monkeypatch.setattr(option_trial, "_ACCEPTED", str(tmp_path / "accepted"))
+        monkeypatch.setattr(option_trial, "_PACKAGES", str(tmp_path / "packages"))
         text = config.format(user=getpass.getuser(), data=tmp_path)
         found: list[str] = module.faults(text, settings=PILLAR, **how)
         assert not (tmp_path / "run").exists()
@@ -156,7 +156,7 @@ def test_the_pillar_is_judged_before_its_file_is_there(
     assert asked[1][4] is False
     monkeypatch.undo()
     monkeypatch.setattr(db_client, "which", lambda names: "")
-    assert load("_modules/dbtrial.py").of_pillar(document) == []
+    assert load("_modules/dbtrial.py", salt={"cmd.run_all": None}).of_pillar(document) == []
 
 
 def test_a_named_time_zone_is_looked_up_where_the_database_runs(
@@ -174,10 +174,13 @@ def test_a_named_time_zone_is_looked_up_where_the_database_runs(
         "Europe/Berlin": True,
         "Europe/Brelin": False,
     }.items():
-        assert module._zone_is_known(zone, chosen, str(tmp_path / "c")) is known
+        assert module._zone_is_known({**chosen, "default_time_zone": zone}, str(tmp_path / "c")) is known
     (tmp_path / "c").write_text("[mysqld]\ndefault_time_zone = Europe/Brelin\n")
-    assert module._zone_is_known("Europe/Brelin", chosen, str(tmp_path / "c"))
-    assert load("_modules/dbtrial.py")._zone_is_known("UTC", chosen, "/nonexistent") is False
+    assert module._zone_is_known({**chosen, "default_time_zone": "Europe/Brelin"}, str(tmp_path / "c"))
+    assert (
+        load("_modules/dbtrial.py")._zone_is_known({**chosen, "default_time_zone": "UTC"}, "/nonexistent")
+        is False
+    )
 
 
 def test_what_the_instance_was_made_with_stays(judged: Callable[..., list[str]], tmp_path: Path) -> None:
@@ -208,4 +211,4 @@ def test_an_option_file_needs_no_socket(judged, tmp_path):
     (tmp_path / "mysql").mkdir()
     bare = "[mysqld]\nuser = {user}\ndatadir = {data}\n"
     assert judged(Server().run_all, config=bare, path=str(old)) == []
-    assert load("_modules/dbtrial.py")._zone_is_known("UTC", {}, str(old)) is False
+    assert load("_modules/dbtrial.py")._zone_is_known({"default_time_zone": "UTC"}, str(old)) is False

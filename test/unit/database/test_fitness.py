@@ -3,25 +3,21 @@
 from __future__ import annotations
 
 import datetime
-import time
 from pathlib import Path
 from typing import Any
 
-import pytest
+import certificates
 from inline_snapshot import snapshot
 
-from hadb_core.database import db_fitness
-from hadb_core.effects import db_client
-from hadb_core.errors import NotReady
-from hadb_core.findings import finding
-from hadb_core.process import directly
+from hadb_core.checks import table
+from hadb_core.database import db_fitness, pem
 from support import load
 
 HERE = "mariadb  Ver 15.1 Distrib 10.11.18-MariaDB, for debian-linux-gnu (x86_64) using  EditLine wrapper"
 
 
 def returned(found):
-    return [one.returned() for one in found]
+    return [table.returned(one) for one in found]
 
 
 def test_a_server_that_is_older_than_the_data_cannot_run_it() -> None:
@@ -85,17 +81,18 @@ def test_a_clock_that_would_jump_is_told() -> None:
 
 
 def test_a_certificate_is_told_before_it_expires() -> None:
-    now = datetime.datetime(2026, 5, 1)
-    ends = {days: now + datetime.timedelta(days=days) for days in (-3, 5, 30)}
+    now, day = datetime.datetime(2026, 5, 1).timestamp(), 86400
+    chains = {days: pem.Certificate("", "", now + days * day, now - 300 * day) for days in (-3, 5, 30)}
     assert {
-        days: returned(db_fitness.certificate("ssl_cert", "/c", end, now)) for days, end in ends.items()
+        days: returned(db_fitness.certificate("db1", "ssl_cert", "/c", one, now))
+        for days, one in chains.items()
     } == snapshot(
         {
             -3: [
                 {
                     "code": "certificate-expired",
-                    "found": "ssl_cert /c expired on 2026-04-28",
-                    "remedy": "put a new certificate there, on both nodes: /c",
+                    "found": "the certificate /c on db1 expired on 2026-04-28, so clients that verify it fail",
+                    "remedy": "renew it, see docs/howto/tls.md",
                     "warning": True,
                 }
             ],
@@ -132,141 +129,9 @@ def test_a_login_from_anywhere_is_chosen(tmp_path: Path) -> None:
     assert db_fitness.login(_document(tmp_path, accounts={"local": {"hosts": ["localhost"]}})) is None
 
 
-@pytest.fixture
-def salt(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
-    """Return the functions of a node on which all is well."""
-    monkeypatch.setattr(db_client, "which", lambda names: names[0])
-    return {
-        "cmd.run_all": lambda argv, **_: {"retcode": 0, "stdout": HERE, "stderr": ""},
-        "dbnode.identities": lambda _wanted: {"users": {"mysql": (1, 1)}, "groups": {"mysql": 1}},
-        "dbnode.apparmor_facts": lambda *_: {"enabled": True, "profiles": {}, "local": ""},
-        "dbtrial.faults": lambda *_, **__: [],
-        "dbinstance.reachable": lambda *_, **__: {"ok": False},
-    }
-
-
-def test_a_node_on_which_all_is_well_is_fit(tmp_path: Path, salt: dict[str, Any]) -> None:
-    (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    assert load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path)) == []
-
-
-def test_every_reason_is_told_at_once(tmp_path: Path, salt: dict[str, Any]) -> None:
-    (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    salt["dbnode.identities"] = lambda _wanted: {"users": {"mysql": (7, 7)}, "groups": {}}
-    salt["dbtrial.faults"] = lambda *_, **__: ["hadb:database:settings:x: unknown"]
-    salt["dbinstance.reachable"] = lambda *_, **__: {
-        "ok": True,
-        "version": "11.8.9",
-        "zone": "+00:00",
-        "offset": 0,
-    }
-    unfit = load("_modules/dbnode.py", salt=salt).unfit
-    assert [reason["found"] for reason in unfit(_document(tmp_path))] == snapshot(
-        [
-            "hadb:database:settings:x: unknown",
-            "user mysql has uid 7 and gid 7, not 1 and 1",
-            "the database server is 10.11, but the data is of 11.8",
-        ]
-    )
-    (tmp_path / "my.cnf").unlink()
-    salt["dbnode.identities"] = lambda _wanted: {"users": {}, "groups": {}}
-    salt["dbnode.apparmor_facts"] = lambda *_: {"enabled": True, "profiles": {"mysqld": ""}, "local": ""}
-    found = [
-        reason["found"].replace(str(tmp_path), "") for reason in unfit(_document(tmp_path, flavour="mysql"))
-    ]
-    assert found == snapshot(
-        [
-            "option file /my.cnf is missing",
-            "user mysql is missing",
-            "AppArmor does not let the server use /d/m",
-            "the database server is 10.11, but the data is of 11.8",
-        ]
-    )
-
-
-def test_a_time_zone_that_was_changed_after_the_minion_began_counts(
-    tmp_path: Path, salt: dict[str, Any], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    salt["dbinstance.reachable"] = lambda *_, **__: {
-        "ok": True,
-        "version": "10.11.1",
-        "zone": "SYSTEM",
-        "offset": 0,
-    }
-    unfit = load("_modules/dbnode.py", salt=salt).unfit
-    monkeypatch.setenv("TZ", "UTC0")
-    assert unfit(_document(tmp_path)) == []
-    monkeypatch.setenv("TZ", "JST-9")
-    (reason,) = unfit(_document(tmp_path))
-    assert reason["found"].endswith("NOW() would jump by 540 minutes")
-    monkeypatch.undo()
-    time.tzset()
-
-
-def test_a_server_that_runs_on_removed_files_is_no_stranger(
-    tmp_path: Path, salt: dict[str, Any], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    monkeypatch.setattr(
-        db_fitness, "taken", lambda port, tables: [finding("port-taken", "a stranger", "look")]
-    )
-    for ours, found in (
-        (False, "a stranger"),
-        (True, "the files of the running database are gone from /d/m"),
-    ):
-        salt["dbinstance.ping"] = lambda socket, ours=ours: ours
-        (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
-        assert reason["found"].startswith(found)
-
-
-def test_a_node_without_a_server_says_nothing_else(
-    tmp_path: Path, salt: dict[str, Any], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(db_client, "which", lambda names: "")
-    with pytest.raises(NotReady):
-        db_client.server("mariadb", "x")
-    assert load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path)) == snapshot(
-        [
-            {
-                "code": "server-unstartable",
-                "found": "no mariadb server is installed on this node",
-                "remedy": "run `state.apply hadb.package` first",
-                "warning": False,
-            }
-        ]
-    )
-
-
-def test_the_end_of_a_certificate_is_read(tmp_path: Path, salt: dict[str, Any]) -> None:
-    from cryptography import x509
-    from cryptography.hazmat.primitives import hashes, serialization
-    from cryptography.hazmat.primitives.asymmetric import ec
-    from cryptography.x509.oid import NameOID
-
-    key, name = (
-        ec.generate_private_key(ec.SECP256R1()),
-        x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "ours")]),
-    )
-    day = datetime.datetime(2020, 1, 1)
-    made = (
-        x509.CertificateBuilder().subject_name(name).issuer_name(name).public_key(key.public_key()).serial_number(1)
-        .not_valid_before(day).not_valid_after(day + datetime.timedelta(days=1)).sign(key, hashes.SHA256())
-    )  # fmt: skip
-    file = tmp_path / "cert.pem"
-    file.write_bytes(made.public_bytes(serialization.Encoding.PEM))
-    (tmp_path / "my.cnf").write_text(f"[mysqld]\nssl_cert = {file}\n")
-    salt["cmd.run_all"] = directly
-    (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
-    assert reason["found"] == f"ssl_cert {file} expired on 2020-01-02" and reason["warning"]
-    certificates = load("_modules/dbnode.py", salt=salt).certificates
-    assert certificates(str(tmp_path / "my.cnf")) == {"ssl_cert": "CN=ours"}
-    assert certificates(str(tmp_path / "none.cnf")) == {}
-
-
-def test_without_its_account_the_server_is_not_asked(tmp_path: Path, salt: dict[str, Any]) -> None:
-    (tmp_path / "my.cnf").write_text("[mysqld]\n")
-    salt["dbnode.identities"] = lambda _wanted: {"users": {"other": (1, 1)}, "groups": {"mysql": 1}}
-    del salt["dbtrial.faults"]
-    (reason,) = load("_modules/dbnode.py", salt=salt).unfit(_document(tmp_path))
-    assert reason["found"] == "uid 1 belongs to user other"
+def test_the_issuer_of_the_servers_certificate_is_read(tmp_path: Path) -> None:
+    (tmp_path / "cert.pem").write_text(certificates.issue("ours").certificate)
+    (tmp_path / "my.cnf").write_text(f"[mysqld]\nssl_cert = {tmp_path}/cert.pem\n")
+    read = load("_modules/dbnode.py").certificates
+    assert read(str(tmp_path / "my.cnf")) == {"ssl_cert": "CN=ours"}
+    assert read(str(tmp_path / "none.cnf")) == {}

@@ -86,7 +86,7 @@ def test_another_form_is_named_with_its_command(part, command, form, tmp_path):
 def test_the_expiry_is_that_of_the_chain_that_clients_verify(presented, trusted, setting, days, tmp_path):
     for name, text in (("cert", presented), ("ca", trusted)):
         (tmp_path / name).write_text(text)
-    name, end = expiry.first_end(
+    name, first = expiry.first_end(
         directly, expiry.read({"datadir": str(tmp_path), "ssl_cert": "cert", "ssl_ca": "ca"})
     )
-    assert (name, round((end - time.time()) / 86400)) == (setting, days)
+    assert (name, round((first.end - time.time()) / 86400)) == (setting, days)

@@ -14,7 +14,9 @@ from documented import pages
 
 from documents import ROOT
 from hadb_core import findings, notices
+from hadb_core.checks import table
 from hadb_core.orch import takeover
+from hadb_core.pacemaker import cib_objections
 from hadb_core.status import headline
 from hadb_core.storage import sbd_plan
 
@@ -25,13 +27,16 @@ COMPUTED = {
     "CODE": {sbd_plan.CODE},
     "MINION": {findings.MINION},
     "NO_GATEWAY": {notices.NO_GATEWAY},
-    "NO_VOTE": {notices.NO_VOTE},
     "STEP": {takeover.STEP},
     "one.get('code', STEP)": {takeover.STEP},
+    "IN_FORCE": {cib_objections.IN_FORCE},
+    "_UNSTARTABLE": {"server-unstartable"},
+    "one.get('code', 'fencing')": {"fencing"},
+    "one.get('code', 'not-ready')": {"not-ready"},
     "hold.code": {"standby", "maintenance", "held"},
     "kind": {"user", "group"},
     "self._waiting": {"commits-stalled", "writes-blocked"},
-    **{name: set() for name in ("code", "step", "one['code']", "parts[1]")},
+    **{name: set() for name in ("code", "step", "one['code']", "parts[1]", "parts[2]")},
 }
 HASH = re.compile(r"(?<![\w:.-])(?!ed25519)(?=\w*\d)(?=\w*[a-f])(?:[0-9a-f]{7}|[0-9a-f]{40})(?![\w-])")
 TRACEBACK = re.compile(r'Traceback \(|AssertionError|File ".*", line \d')
@@ -65,7 +70,7 @@ def test_the_runbook_has_an_entry_for_every_code_and_for_no_other() -> None:
 @pytest.mark.parametrize("where", ["stopped", "unknown: last seen on db1", "db1"])
 def test_the_status_points_to_an_entry(where: str) -> None:
     cluster = {"nodes": {"db1": {}, "db2": {}}, "resources": {}}
-    obstacle = findings.finding("port-taken", "a port is taken", "free it").returned()
+    obstacle = table.returned(findings.finding("port-taken", "a port is taken", "free it"))
     line = headline.line(cluster, where, {"node": "db2", "ready": False, "obstacles": [obstacle]}, [])
     (entry,) = re.findall(r"\(docs/runbook\.md#(.+)\)$", line)
     assert f"# {entry.replace('-', ' ')}\n" in re.sub(r"[`()]", "", RUNBOOK.lower().replace("-", " "))
@@ -91,8 +96,8 @@ def test_the_figures_are_the_measured_ones() -> None:
 
 def test_every_figure_of_the_readme_is_in_the_table_that_it_links_to() -> None:
     assert "(docs/performance.md#expected-downtime)" in README.partition("```")[0]
-    table = manual_figures.blocks()["docs/performance.md", "downtime"]
-    assert set() < set(FIGURE.findall(README)) <= set(FIGURE.findall(table))
+    figures = manual_figures.blocks()["docs/performance.md", "downtime"]
+    assert set() < set(FIGURE.findall(README)) <= set(FIGURE.findall(figures))
 
 
 def test_what_a_removal_deletes_is_listed_as_installed() -> None:

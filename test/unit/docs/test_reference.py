@@ -76,7 +76,7 @@ def test_every_function_has_its_place_in_the_index(tmp_path: Path) -> None:
     )
     made = reference.pages(tmp_path)
     assert set(made) == {"README.md", "thing.md"}
-    assert "| [`thing.set`](thing.md) | Set it. |" in made["README.md"]
+    assert "| [`thing.set`](thing.md#thingset) | Set it. |" in made["README.md"]
     assert "`thing.set(value, *, force=False)`" in made["thing.md"]
     assert "Also under the name `thing_write`." in made["thing.md"]
     assert "hidden" not in made["thing.md"]

@@ -20,7 +20,6 @@ def node(tmp_path):
         volume="no-such/volume",
         mount_point=str(tmp_path),
         database={"port": 3306, "socket": str(tmp_path / "mysqld.sock"), "datadir": str(tmp_path)},
-        backups="",
         vips={"glance": ["10.0.0.51", "eth0"], "nova": ["10.0.0.50", "eth0"]},
         ours=["10.0.0.11", "10.0.0.12"],
         failover_after=18,

@@ -8,8 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from hadb_core.checks import heartbeat
 from hadb_core.findings import finding
-from hadb_core.monitor import fail_counts, fencing, release, votes
+from hadb_core.monitor import fail_counts, fencing, release
 from hadb_core.monitor.reach import LOST, OK, Reach
 from hadb_core.notices import BAD, DEGRADED, GOOD
 
@@ -21,7 +22,7 @@ FAILED_START = "fail-count-db-lvm#start_0"
 def stalled(node, cluster, monkeypatch):
     """db1 has the database and has been without a path for 20 s; db2 has its LUNs and can fence it."""
     monkeypatch.setattr(node, "has_volume", lambda: True)
-    monkeypatch.setattr(votes, "missing_vote", lambda: None)
+    monkeypatch.setattr(heartbeat, "missing_vote", lambda _: None)
     monkeypatch.setattr(release, "_AGAIN", 0)
     node.peer = Reach(OK)
     cluster.attributes[fencing.ATTRIBUTE, "db2"] = fencing.PROVEN
@@ -53,7 +54,7 @@ def test_luns_are_kept_where_the_peer_has_not_proven_its_fencing(stalled, cluste
 
 
 def test_luns_are_kept_without_the_vote_of_the_quorum_device(stalled, monkeypatch):
-    monkeypatch.setattr(votes, "missing_vote", lambda: finding("quorum-device", "it does not vote", ""))
+    monkeypatch.setattr(heartbeat, "missing_vote", lambda _: finding("quorum-device", "it does not vote", ""))
     assert not stalled.gives_up()
 
 

@@ -35,8 +35,10 @@ def healths(is_down, has_server=lambda second: True):
     link, silent, found = judge.Link(), 0, {}
     for second in range(1, 200):
         silent = silent + 1 if is_down(second) else 0
-        link.look(second, silent, has_server(second))
-        found[second] = link.health(is_fit=True)
+        serves = has_server(second)
+        link, found[second], *_ = judge.verdict(
+            link, second, judge.Readings(serves, serves, True, silent, [])
+        )
     return found
 
 
@@ -83,8 +85,56 @@ def test_after_a_loss_of_both_the_first_link_back_does_not_get_the_database(pass
     assert set(seconds_of(BAD, active)).isdisjoint(seconds_of(GOOD, passive))
 
 
-def test_a_node_that_could_not_run_the_database_is_not_good():
-    assert judge.Link().health(is_fit=False) == DEGRADED
+STEADY, BACK_LATELY = judge.Link(), judge.Link(BACK, ((90, 8),), 99)
+LONG_LOST, BAD_AND_BACK = judge.Link(LOST, ((99, 19),), 99), judge.Link(BACK, ((80, 30),), 99, bad_since=70)
+
+
+@pytest.mark.parametrize(
+    ("role", "link", "silent", "found", "health", "unfit", "reported"),
+    [
+        ("passive", STEADY, 0, "", GOOD, "", ""),
+        ("passive", STEADY, 6, "", GOOD, "", ""),
+        ("passive", STEADY, 7, "network-lost", DEGRADED, "network-lost", "network-lost"),
+        ("passive", STEADY, 7, "gateway-lost", DEGRADED, "gateway-lost", "gateway-lost"),
+        ("passive", STEADY, 0, "storage-stalled", DEGRADED, "storage-stalled", "storage-stalled"),
+        ("passive", STEADY, 0, "path-lost port-taken", DEGRADED, "port-taken", "port-taken path-lost"),
+        ("passive", STEADY, 0, "volume-foreign", GOOD, "", "volume-foreign"),
+        ("passive", STEADY, 0, "check-failed", GOOD, "", "check-failed"),
+        ("passive", STEADY, 0, "vip-unreachable", GOOD, "", "vip-unreachable"),
+        ("passive", STEADY, 0, "server-silent", GOOD, "", ""),
+        ("passive", BACK_LATELY, 0, "vip-unreachable", DEGRADED, "", ""),
+        ("passive", LONG_LOST, 20, "network-lost", BAD, "network-lost", "network-lost"),
+        ("passive", BAD_AND_BACK, 0, "", BAD, "network-unsteady", "network-unsteady"),
+        ("unmeasured", STEADY, 0, "", DEGRADED, "", ""),
+        ("active", STEADY, 0, "", GOOD, "", ""),
+        ("active", STEADY, 0, "disk-full", GOOD, "", "disk-full"),
+        ("active", STEADY, 0, "commits-stalled", GOOD, "", "commits-stalled"),
+        ("active", STEADY, 0, "port-taken", GOOD, "", ""),
+        ("active", STEADY, 0, "storage-stalled", DEGRADED, "storage-stalled", "storage-stalled"),
+        ("active", STEADY, 19, "network-lost", DEGRADED, "", "network-lost"),
+        ("active", LONG_LOST, 20, "network-lost", BAD, "", "network-lost"),
+        ("active", BAD_AND_BACK, 0, "", DEGRADED, "", ""),
+    ],
+)
+def test_the_health_follows_from_the_readings_and_the_time(
+    role, link, silent, found, health, unfit, reported
+):
+    is_active, findings = role == "active", [finding(code, "", "") for code in found.split()]
+    seen = judge.Readings(is_active, is_active, role != "unmeasured", silent, findings)
+    verdict = judge.verdict(link, 100, seen)
+    assert verdict == judge.verdict(link, 100, seen)
+    assert verdict.health == health
+    assert [[one.code for one in some] for some in (verdict.unfit, verdict.found)] == [
+        unfit.split(),
+        reported.split(),
+    ]
+
+
+def test_hung_writes_are_an_outage_that_degrades_nothing_and_yields_to_a_stalled_lun():
+    writes, lun = (finding("storage-stalled", found, "") for found in ("writes hang", "a LUN is silent"))
+    frozen = judge.verdict(STEADY, 100, judge.Readings(True, True, True, 0, [], [writes]))
+    assert (frozen.health, frozen.found, frozen.unfit) == (GOOD, [writes], [])
+    assert judge.verdict(STEADY, 100, judge.Readings(True, True, True, 0, [lun], [writes])).found == [lun]
 
 
 def test_what_a_node_tells_its_peer_reads_back():
@@ -105,8 +155,3 @@ def test_a_notice_of_an_old_release_has_no_code():
         'name="hadb-fitness" host="db2" value="LUN 36 is not there; `multipath -ll` there"\n'
     )
     assert notices.read(said) == [finding("not-ready", "LUN 36 is not there", "`multipath -ll` there")]
-
-
-def test_a_lost_gateway_keeps_the_passive_node_from_taking_over_only_where_the_active_one_has_it():
-    lost = finding(notices.NO_GATEWAY, "", "")
-    assert (notices.is_obstacle(lost, []), notices.is_obstacle(lost, [lost])) == (True, False)

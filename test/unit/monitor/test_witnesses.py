@@ -22,7 +22,7 @@ class Lan:
         self.carrier = sysfs / "eth0/carrier"
         self.carrier.parent.mkdir()
         self.carrier.write_text("1\n")
-        monkeypatch.setattr(network, "_NICS", sysfs)
+        monkeypatch.setattr("hadb_core.checks.network.NICS", sysfs)
         monkeypatch.setattr(netlink, "addresses", lambda nic: self.addresses)
         monkeypatch.setattr(packets, "neighbours", self._neighbours)
         monkeypatch.setattr(network.Segment, "_ip", self._ip)

@@ -58,7 +58,7 @@ the mount point /dbmnt (hadb:storage:filesystem:mount_point) belongs to the clus
     ],
 )
 def test_whatever_uses_the_same_is_found(theirs: str) -> None:
-    assert [one.severity for one in objections(site(theirs), wanted(captured()))] == ["error"]
+    assert [one.code for one in objections(site(theirs), wanted(captured()))] == ["configuration"]
 
 
 @pytest.mark.parametrize(

@@ -12,23 +12,14 @@ from command_queue import QUERY, Commands
 from inline_snapshot import snapshot
 
 from hadb_core import notices
+from hadb_core.checks.obstacles import failure_timeout, left_behind, obstacles
 from hadb_core.errors import HadbError
 from hadb_core.pacemaker.cib_simulation import Action
-from hadb_core.pacemaker.cib_status import status, stopped
-from hadb_core.status.obstacles import failure_timeout, left_behind, obstacles
+from hadb_core.pacemaker.cib_status import status
 
 Real = Callable[[str], str]
 SIMULATE = ["crm_simulate", "--simulate"]
 FITNESS = ["attrd_updater", "--query", "--name", "hadb-fitness", "--node", "db2"]
-
-
-def at(node: str, module: SimpleNamespace, monkeypatch: pytest.MonkeyPatch, saved: str = "") -> None:
-    """Let the module run on a node that has saved this configuration."""
-    file = module.pacemaker._SAVED
-    file.write_text(saved, encoding="utf-8")
-    monkeypatch.setattr(module.pacemaker_takeover, "_SAVED", file)
-    monkeypatch.setattr(module.pacemaker_takeover, "_PAUSE", 0)
-    monkeypatch.setattr(module.pacemaker_takeover, "socket", SimpleNamespace(gethostname=lambda: node))
 
 
 def test_pacemaker_is_asked_what_becomes_of_the_loss(
@@ -74,11 +65,15 @@ def test_a_node_that_says_it_sees_no_lun_is_not_ready(
 def test_what_either_nodes_monitor_tells_counts_and_so_does_its_silence(
     module, commands, real, monkeypatch, tmp_path, node, said, code, severity
 ) -> None:
-    monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path))
+    (tmp_path / "settings").write_text('{"backup": {}}')
+    monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path / "settings"))
     commands.expect_status(real).expect(QUERY, out=real("cib-running"))
     commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, out='value="fit"')
     for name, value in {"db2": "ok", "db1": "ok", node: said}.items():
         commands.expect([*FITNESS[:3], "hadb-service", "--node", name], out=f'value="{value}"')
+    if code == "vip-unreachable":
+        # Such a warning does not hide whether the health rule would work.
+        commands.expect(SIMULATE, out=real("crm_simulate-takeover"))
     foreseen = module.takeover()
     (finding,) = foreseen["findings"]
     assert (foreseen["ready"], finding["node"], finding["code"], finding["severity"]) == (
@@ -208,53 +203,3 @@ def test_a_reason_that_is_not_known_is_still_an_obstacle(running: ET.Element, re
     (found,) = obstacles(running, status(real("crm_mon-running")), ["db-fs"], "db", "db2")
     assert found.found == "Pacemaker would not start db-fs there" and "crm_simulate -sL" in found.remedy
     assert obstacles(running, status(real("crm_mon-running")), [], "db", "db2") == []
-
-
-def expect_unfit(commands: Commands, real: Real) -> None:
-    commands.expect_status(real).expect(QUERY, out=real("cib-running"))
-    commands.expect(QUERY, out=real("cib-running")).expect(SIMULATE, out=real("crm_simulate-takeover"))
-    commands.expect(QUERY, out=real("cib-running"))
-
-
-def agents(*names: str) -> str:
-    listed = "".join(f"<agent>{name}</agent>" for name in names)
-    return f'<pacemaker-result><agents standard="x">{listed}</agents><status code="0" message="OK"/></pacemaker-result>'
-
-
-def test_a_healthy_node_is_fit(
-    module: SimpleNamespace, commands: Commands, real: Real, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    at("db2", module, monkeypatch, saved=real("cib-running"))
-    expect_unfit(commands, real)
-    commands.expect(["crm_resource"], out=agents("Filesystem", "IPaddr2", "LVM-activate", "mysql"))
-    commands.expect(["crm_resource"], out=agents("fence_ipmilan")).expect(QUERY, out=real("cib-running"))
-    assert module.unfit({}) == []
-
-
-def test_a_missing_agent_and_a_configuration_that_is_not_saved_are_told(
-    module: SimpleNamespace, commands: Commands, real: Real, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    old = ET.fromstring(real("cib-running"))
-    old.set("epoch", "2")
-    at("db2", module, monkeypatch, saved=ET.tostring(old, encoding="unicode"))
-    expect_unfit(commands, real)
-    commands.expect(["crm_resource"], out=agents("Filesystem", "IPaddr2", "mysql")).expect(
-        ["crm_resource"], out=agents("fence_ipmilan")
-    )
-    for _ in range(module.pacemaker_takeover._LOOKS):
-        commands.expect(QUERY, out=real("cib-running"))
-    missing, unsaved = module.unfit({})
-    assert missing["found"] == "agents are missing: ocf:heartbeat:LVM-activate" and not missing["warning"]
-    assert (
-        unsaved["found"].startswith("the saved cluster configuration is older (2) than the live one")
-        and unsaved["warning"]
-    )
-
-
-def test_before_there_is_a_cluster_nothing_is_wrong(
-    module: SimpleNamespace, commands: Commands, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr(module.pacemaker_takeover, "_SAVED", tmp_path / "none.xml")
-    commands.expect(QUERY, code=102)
-    assert module.unfit({}) == []
-    assert stopped("x")["running"] is False

@@ -27,6 +27,7 @@ from scenario.verdict.sample import Sample
 from scenario.verdict.status import Fencing, Member, Status
 
 from documents import changed, document
+from hadb_core.checks.table import returned
 from hadb_core.corosync import corosync_authkey
 from hadb_core.database import db_config
 from hadb_core.fencing import ipmi_access, ipmi_passwords, ipmi_refusal
@@ -88,7 +89,7 @@ def refused_by_bmc(accepted: str) -> list[str]:
     bmcs = {"db1": "10.20.0.101", "db2": "10.20.0.102"}
     found = whole()
     faults = ipmi_access.faults("db2", "db1", bmcs, {"login": login, "accepted": accepted, **silent})
-    found["db2"]["bmc"] = {"power": "unknown", "faults": [one.returned() for one in faults]}
+    found["db2"]["bmc"] = {"power": "unknown", "faults": [returned(one) for one in faults]}
     return proof("fencing", found)
 
 

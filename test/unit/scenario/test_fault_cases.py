@@ -32,9 +32,13 @@ def test_make_test_all_plays_at_least_30_cases() -> None:
     assert len(played) >= 30
 
 
+def _tables(module):
+    return (*module.SCENARIOS, *getattr(module, "OF_A_BOND", ()))
+
+
 def test_every_table_of_scenarios_is_played() -> None:
     played = (*SCENARIOS, *(one for site in sites.SITES for one in site.more))
-    assert sorted(one.name for one in played) == sorted(one.name for module in MODULES for one in module.SCENARIOS)
+    assert sorted(one.name for one in played) == sorted(one.name for module in MODULES for one in _tables(module))
 
 
 def test_each_scenario_has_a_name_of_its_own() -> None:

@@ -55,6 +55,22 @@ def test_parts_add_up_and_a_violation_is_not_forgotten(tmp_path: Path) -> None:
     assert page.read_text(encoding="utf-8") == text
 
 
+def test_runs_and_violations_of_an_earlier_release_are_left_to_git(tmp_path: Path) -> None:
+    page = tmp_path / "reliability.md"
+    page.write_text(PAGE, encoding="utf-8")
+    measured(tmp_path)
+    figures.fill(tmp_path, page, tmp_path)
+    kept = tmp_path / "faults.json"
+    kept.write_text(kept.read_text().replace(f'"{results.RELEASE}"', '"0.9"'))
+    results.write([Result("active frozen", 9.0, ["db1"], [], 70.0, 20, 900, ("A5",), "def5678")], tmp_path / "scenario")
+    step = [Outcome(1, "alone", "server killed", PASS)]
+    chaos_record.write([Record(1, 1, "a", step, release="0.9"), Record(2, 1, "b", step), Record(3, 1, "c", step)], tmp_path / "chaos")
+    figures.fill(tmp_path, page, tmp_path)
+    rows = [(one["name"], one["release"]) for one in json.loads(kept.read_text())]
+    assert rows == [("server killed", "0.9"), ("active frozen", results.RELEASE)]
+    assert [one.seed for one in chaos_record.read(tmp_path / "chaos.json")] == [2, 3]
+
+
 def test_the_causes_that_were_not_named_are_told(tmp_path: Path) -> None:
     asked = [{"scenario": "server killed", "said": "it was killed", "named": True, "commit": "abc1234"},
              {"scenario": "server hung", "said": "nothing", "named": False, "commit": "abc1234"}]  # fmt: skip

@@ -320,7 +320,7 @@ def test_a_device_that_goes_away_while_it_is_read_is_not_there(monkeypatch, tmp_
         for file, text in {"size": "8", "dev": "253:0", "dm/name": "a", "dm/uuid": "b"}.items():
             (tmp_path / name / file).write_text(text)
     module, read = load("_modules/halvm.py"), files.read
-    monkeypatch.setattr(module, "_BLOCK", str(tmp_path))
+    monkeypatch.setattr(module.block, "BLOCK", tmp_path)
 
     def answering(number: int):
         def answer(path):

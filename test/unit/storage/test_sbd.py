@@ -149,7 +149,7 @@ def test_it_is_the_level_after_the_bmc_and_before_reservations():
 
 
 def test_a_site_is_warned_only_where_bmcs_alone_fence():
-    assert [one.severity for one in cib_fencing.lone_level(document())] == ["warning"]
+    assert [one.code for one in cib_fencing.lone_level(document())] == ["one-fencing-level"]
     assert cib_fencing.lone_level(SITE) == cib_fencing.lone_level(changed("fencing:reservations", True)) == []
 
 

@@ -2,27 +2,18 @@
 
 from __future__ import annotations
 
-import json
 from copy import deepcopy
-from pathlib import Path
 from typing import Any
 
 import pytest
 from inline_snapshot import snapshot
 from storage_shapes import garbled
 
+from hadb_core.checks import table
 from hadb_core.errors import Unreadable
 from hadb_core.storage import storage_ready
-from support import load
 
 WWID = "360014051000000000000000000000000"
-DOCUMENT: dict[str, Any] = {
-    "nodes": {"db1": {}, "db2": {}},
-    "storage": {
-        "luns": [{"wwid": WWID}], "vg": "db-vg", "lv": "db-vol", "multipath": {"manage": True},
-        "filesystem": {"mount_point": "/dbmnt", "type": "ext4"},
-    },
-}  # fmt: skip
 HEALTHY: dict[str, Any] = {
     "luns": {WWID: {"paths": {"sda": "running", "sdb": "running"}, "multipath": WWID}},
     "volume": {"exists": True, "missing": 0, "system_id": "db1", "hidden": ""},
@@ -35,18 +26,22 @@ HEALTHY: dict[str, Any] = {
 
 def told(**changed: Any) -> list[tuple[str, str, bool]]:
     facts = deepcopy(HEALTHY) | changed
-    return [
-        (one.found, one.remedy, one.severity == "warning") for one in storage_ready.unfit(DOCUMENT, facts)
+    found = [
+        *storage_ready.paths(WWID, facts["luns"].get(WWID), multipath=True),
+        *storage_ready.group("db-vg", ("db1", "db2"), facts["volume"]),
+        *storage_ready.mount_point("/dbmnt", facts["mount_point"]),
+        *storage_ready.filesystem("/dbmnt", "ext4", facts),
+        *(one for place in facts["space"] for one in storage_ready.crowded(place, "/dbmnt")),
     ]
+    return [(one.found, one.remedy, table.severity(one.code) == "warning") for one in found]
 
 
 def paths(**states: str) -> dict[str, Any]:
     return {WWID: {"paths": states, "multipath": WWID}}
 
 
-def test_nothing_is_said_of_a_healthy_node_and_before_there_is_a_cluster() -> None:
+def test_nothing_is_said_of_a_healthy_node() -> None:
     assert told() == []
-    assert told(volume=None) == []
 
 
 def test_luns_and_paths_are_told() -> None:
@@ -207,31 +202,6 @@ def test_a_group_that_is_not_there_belongs_to_nobody() -> None:
     assert storage_ready.parse_group(others, "db-vg") == {"exists": False, "missing": 0, "system_id": ""}
 
 
-def test_the_module_reads_a_node(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    answers = {
-        "multipathd": "sda ready\nsdb faulty\n",
-        # Of LVM 2.03.31.
-        "lvm": json.dumps({"report": [{"vg": [{"vg_name": "db-vg", "vg_systemid": "db1", "vg_missing_pv_count": "0"}]}], "log": []}),
-    }  # fmt: skip
-    module = load(
-        "_modules/halvm.py",
-        salt={
-            "cmd.run_all": lambda argv, **_: {"retcode": 0, "stdout": answers[argv[0]], "stderr": ""},
-            "halvm.paths": lambda wwids: [{"wwid": WWID, "paths": ["sda", "sdb"], "multipath": WWID}],
-            "halvm.managed_by_cluster": lambda vg, mount_point: True,
-            "halvm.nodes": dict,
-            "halvm.occupant": lambda mount_point: "",
-            "hastorage.directory": lambda path: {"entries": []},
-        },
-    )
-    monkeypatch.setattr(module, "_state", lambda disk: "running")
-    facts = module.readiness(DOCUMENT)
-    assert facts["luns"] == {WWID: {"paths": {"sda": "running", "sdb": "faulty"}, "multipath": WWID}}
-    assert facts["volume"] == {"exists": True, "missing": 0, "system_id": "db1", "hidden": ""}
-    assert facts["space"][0]["path"] == "/" and set(facts) == set(HEALTHY)
-    assert [one["warning"] for one in module.unfit(DOCUMENT) if WWID in one["found"]] == [True]
-
-
 def test_a_filesystem_of_another_type_than_the_pillars_is_told() -> None:
     assert told(type="ext4") == []
-    assert "write `type: xfs`" in str(list(storage_ready.unfit(DOCUMENT, {**HEALTHY, "type": "xfs"})))
+    assert "write `type: xfs`" in str(told(type="xfs"))

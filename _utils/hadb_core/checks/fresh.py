@@ -1,0 +1,62 @@
+"""Running all checks at once, by the pillar: for verify, check, planned moves, and each module's ``unfit``."""
+
+from __future__ import annotations
+
+import functools
+import socket
+from collections.abc import Mapping
+from types import ModuleType
+from typing import Any
+
+from hadb_core import notices
+from hadb_core.checks import run, table
+from hadb_core.checks.node import Node
+from hadb_core.database import db_config, db_fitness
+from hadb_core.effects import attributes, db_client, service_settings
+from hadb_core.findings import Finding
+from hadb_core.pillar import document as documents
+from hadb_core.pillar import services
+from hadb_core.process import RunAll
+
+
+def node(run_all: RunAll, document: Mapping[str, Any], pillar: Mapping[str, Any] | None = None) -> Node:
+    """Return this node as the pillar describes it. With the ``pillar`` itself, checks can log in to the database."""
+    name = socket.gethostname()
+    here = Node(**services.settings(document, name), name=name, run_all=run_all)
+    here.database["spellings"] = db_config.keys(here.database["flavour"], document["database"]["settings"])
+    if pillar and (login := db_fitness.login(document)):
+        host, port, account, key = login
+        here.running_server = functools.cache(
+            lambda: db_client.reachable(
+                run_all, host, port, account, documents.secret(pillar, key), timeout=2
+            )
+        )
+    return here
+
+
+def findings(
+    run_all: RunAll,
+    document: Mapping[str, Any],
+    pillar: Mapping[str, Any] | None = None,
+    only: ModuleType | None = None,
+) -> list[dict[str, Any]]:
+    """Return what is wrong with this node, as execution functions do; ``only`` selects the functions of one file."""
+    here = node(run_all, document, pillar)
+    is_active = here.has_volume()
+    functions = run.by_function(row for row in table.CHECKS if row.concerns(is_active))
+    if only:
+        functions = {one: rows for one, rows in functions.items() if one.__module__ == only.__name__}
+    elif not is_active:
+        functions[_probed] = [
+            row for row in table.CHECKS if row.every is table.By.PROBES and row.code in table.DECISIVE
+        ]
+    found: list[Finding] = []
+    for function, rows in functions.items():
+        outcome = run.attempt(function, rows, here)
+        found += [*outcome.found, *([run.cannot_tell(rows, outcome.error)] if outcome.error else [])]
+    return [table.returned(one) for one in table.concerning(is_active, dict.fromkeys(found))]
+
+
+def _probed(here: Node) -> list[Finding]:
+    """Return what keeps the node from taking over by its monitor's word, for what takes watching over time."""
+    return notices.read(attributes.asked(here.run_all, notices.FITNESS)) if service_settings.read() else []

@@ -1,0 +1,65 @@
+"""Checks of Corosync: its links, its file, and the quorum device."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+from hadb_core import files, notices
+from hadb_core.checks.node import Node
+from hadb_core.corosync import corosync_conf, corosync_plan, corosync_ready, corosync_runtime, quorum
+from hadb_core.errors import CommandFailed
+from hadb_core.findings import Finding, finding
+from hadb_core.process import RunAll, run
+
+_TIMEOUT = 10  # s
+# Each change of the membership takes the device's vote away for a moment.
+VOTE_RETURNS = 5  # s
+
+
+def corosync(node: Node) -> Iterator[Finding]:
+    """All links are connected, and the running Corosync does what its file says."""
+    try:
+        settings = _cmap(node, "icmap")
+    except CommandFailed:
+        # A stopped Corosync is another finding; a hung one is not.
+        if run(node.run_all, ["pgrep", "-x", "corosync"], answers=(0, 1)).code:
+            return
+        raise
+    links = corosync_runtime.membership(settings, _cmap(node, "stats", "stats.knet."), quorate=True)
+    changes = corosync_runtime.pending(settings, corosync_conf.parse(files.text(notices.OF_COROSYNC)))
+    pending = {"impact": corosync_plan.impact(changes), "changes": [change.path for change in changes]}
+    yield from corosync_ready.unfit(links, pending, node.links, node.other)
+
+
+def quorum_device(node: Node) -> Iterator[Finding]:
+    """The quorum device votes, where there is one: without it neither node has quorum alone."""
+    if missing_vote(node.run_all):
+        time.sleep(VOTE_RETURNS)
+        yield from filter(None, [missing_vote(node.run_all)])
+
+
+def missing_vote(run_all: RunAll) -> Finding | None:
+    """Return that the quorum device does not vote at this moment. Raises HadbError where Corosync cannot tell."""
+    text = files.read(notices.OF_COROSYNC) or ""
+    # Most sites have none, and need not parse the file every few seconds.
+    host = "device" in text and corosync_conf.flatten(corosync_conf.parse(text)).get("quorum.device.net.host")
+    if not host:
+        return None
+    if not (
+        lacking := quorum.without_vote(
+            run(run_all, ["corosync-quorumtool", "-s"], answers=(0, 2), timeout=30).out
+        )
+    ):
+        return None
+    return finding(
+        "quorum-device",
+        f"the quorum device {host} does not vote for {' and '.join(lacking)}, "
+        "so the loss of a node would stop the database",
+        "`corosync-qdevice-tool -s` there, and corosync-qnetd on the device; or take hadb:corosync:quorum_device out",
+    )
+
+
+def _cmap(node: Node, name: str, *prefix: str) -> corosync_runtime.Cmap:
+    said = run(node.run_all, ["corosync-cmapctl", "-m", name, *prefix], timeout=_TIMEOUT).out
+    return corosync_runtime.parse_cmap(said)

@@ -1,0 +1,57 @@
+"""Checks of the node's NICs. Whether clients are reached is for the monitor's probes."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator
+from pathlib import Path
+
+from hadb_core.checks.node import Node
+from hadb_core.findings import Finding, finding
+
+NICS = Path("/sys/class/net")
+
+
+def interfaces(node: Node) -> Iterator[Finding]:
+    """The NICs of the VIPs exist."""
+    for nic in node.nics:
+        if not (NICS / nic).exists():
+            remedy = "`ip link` there shows its name, which belongs in hadb:vips:*:interface"
+            yield finding("network-lost", f"there is no interface {nic} for the VIPs", remedy)
+
+
+def bonds(node: Node) -> Iterator[Finding]:
+    """Each bond under the heartbeat or a VIP has all its cables."""
+    for bond in sorted({bond for nic in (*node.links, *node.nics) for bond in _bonds_under(nic)}):
+        ports = attribute(bond, "bonding/slaves").split()
+        # A port of the site's own bond that has had no link since the boot may never have had a cable.
+        cabled = [port for port in ports if bond in node.links or attribute(port, "carrier_up_count") != "0"]
+        lost = [port for port in cabled if not _has_link(bond, port)]
+        for port in lost:
+            left = f"{len(cabled) - len(lost)} of {len(cabled)} cables left"
+            remedy = f"check the cable of {port} at both ends, then `cat /proc/net/bonding/{bond}`"
+            yield finding("bond-cable-lost", f"{port} of the bond {bond} has no link; {left}", remedy)
+
+
+def attribute(nic: str, name: str) -> str:
+    """Return a NIC's file in sysfs; that of the carrier cannot be read while the NIC is down."""
+    with contextlib.suppress(OSError):
+        return (NICS / nic / name).read_text(encoding="ascii").strip()
+    return ""
+
+
+def _bonds_under(nic: str) -> Iterator[str]:
+    """Yield the NIC if it is a bond, else the bonds that carry it, as they do a VLAN or a bridge."""
+    if (NICS / nic / "bonding").is_dir():
+        yield nic
+    else:
+        for lower in (NICS / nic).glob("lower_*"):
+            yield from _bonds_under(lower.name.removeprefix("lower_"))
+
+
+def _has_link(bond: str, port: str) -> bool:
+    # With ARP monitoring an idle port is down whenever nothing arrives on it, which on a direct cable is always.
+    is_active_backup = attribute(bond, "bonding/mode").startswith("active-backup")
+    only_carrier_tells = is_active_backup and attribute(bond, "bonding/arp_interval") != "0"
+    is_up = only_carrier_tells or attribute(port, "bonding_slave/mii_status") == "up"
+    return is_up and attribute(port, "carrier") == "1"

@@ -1,0 +1,127 @@
+"""Checks of LUNs, volume group, mount point and filesystems."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from hadb_core import files, resources
+from hadb_core.checks.node import Node
+from hadb_core.effects import block, places
+from hadb_core.errors import CommandFailed, Refused
+from hadb_core.findings import Finding, finding
+from hadb_core.process import ANY_ANSWER, run
+from hadb_core.storage import lvm_report, lvm_site, storage_ready
+
+EXT4 = Path("/sys/fs/ext4")
+_TIMEOUT = 10  # s
+
+
+def paths(node: Node) -> Iterator[Finding]:
+    """Each LUN has all its paths, and a multipath map."""
+    luns = block.paths(node.run_all, node.luns)
+    try:
+        luns = block.with_dead_paths(node.run_all, luns)
+    except CommandFailed:
+        # What the kernel knows holds without multipathd too.
+        yield from _of_paths(node, luns)
+        raise
+    yield from _of_paths(node, luns)
+
+
+def volume_group(node: Node) -> Iterator[Finding]:
+    """LVM sees the whole volume group, and a node of the cluster owns it."""
+    if volume := _volume(node, block.paths(node.run_all, node.luns)):
+        yield from storage_ready.group(node.volume.partition("/")[0], node.nodes, volume)
+
+
+def mount_point(node: Node) -> Iterator[Finding]:
+    """Nothing is in the volume's way."""
+    return storage_ready.mount_point(node.mount_point, _mount_point(node))
+
+
+def filesystem(node: Node) -> Iterator[Finding]:
+    """The mounted volume has the pillar's filesystem, without errors."""
+    return storage_ready.filesystem(node.mount_point, node.filesystem, _filesystem(node))
+
+
+def space(node: Node) -> Iterator[Finding]:
+    """The node's own disk and the volume have free space."""
+    for place in _space(node):
+        yield from storage_ready.crowded(place, node.mount_point)
+
+
+def root_filesystem(node: Node) -> Iterator[Finding]:
+    """The node's own disk takes writes."""
+    if (root := places.mounted("/")) and "ro" in root.options:
+        remedy = "`journalctl -k` there names the error of its disk"
+        yield finding("root-read-only", "the root filesystem is read-only", remedy)
+
+
+def readiness(node: Node) -> dict[str, Any]:
+    """Return what these checks read, as ``halvm.readiness`` describes it."""
+    luns = block.paths(node.run_all, node.luns)
+    with contextlib.suppress(CommandFailed):
+        luns = block.with_dead_paths(node.run_all, luns)
+    of_volume = {"volume": _volume(node, luns), "mount_point": _mount_point(node), **_filesystem(node)}
+    return {"luns": luns, **of_volume, "space": _space(node)}
+
+
+def _of_paths(node: Node, luns: Mapping[str, Any]) -> Iterator[Finding]:
+    notes = node.notes
+    notes.failed_paths = sum(state != "running" for lun in luns.values() for state in lun["paths"].values())
+    for wwid, lun in luns.items():
+        notes.most_paths[wwid] = max(notes.most_paths.get(wwid, 0), len(lun["paths"]))
+    for wwid in node.luns:
+        yield from storage_ready.paths(wwid, luns.get(wwid), node.multipath, notes.most_paths.get(wwid, 0))
+
+
+def _volume(node: Node, luns: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Ask LVM, unless it would wait for a LUN without a path, or the volume is still being made."""
+    vg, cib = node.volume.partition("/")[0], files.read(resources.CIB_FILE)
+    all_alive = all("running" in luns.get(wwid, {}).get("paths", {}).values() for wwid in node.luns)
+    if not (all_alive and cib and resources.owns_volume(cib, vg, node.mount_point)):
+        return None
+    # Without a lock, so that a failover never waits for this.
+    argv = ["vgs", "--nolocking", "--foreign", "--reportformat", "json"]
+    argv += ["--options", "vg_name,vg_systemid,vg_missing_pv_count", vg]
+    answer = run(node.run_all, argv, answers=ANY_ANSWER, env=lvm_report.ENV, timeout=_TIMEOUT)
+    if answer.code:
+        return {"exists": False, "missing": 0, "system_id": "", "hidden": _hiding_filter(node, vg)}
+    return {**storage_ready.parse_group(answer.out, vg), "hidden": ""}
+
+
+def _hiding_filter(node: Node, vg: str) -> str:
+    try:
+        lvm_site.check(block.lvm_lists(node.run_all), node.luns if node.multipath else [], vg)
+    except (Refused, CommandFailed) as error:
+        return str(error)
+    return ""
+
+
+def _mount_point(node: Node) -> dict[str, Any]:
+    mount = places.mounted(node.mount_point)
+    return {
+        "foreign": (mount.source or mount.type) if mount and not _is_volume(node, mount.dev) else "",
+        "link": places.link(node.mount_point),
+        "entries": [] if mount else places.hidden(node.mount_point),
+    }
+
+
+def _filesystem(node: Node) -> dict[str, Any]:
+    mount, volume = places.mounted(node.mount_point), block.device(node.volume)
+    if not (mount and volume and _is_volume(node, mount.dev)):
+        return {"type": "", "errors": 0}
+    return {"type": mount.type, "errors": int(files.read(EXT4 / volume.name / "errors_count") or 0)}
+
+
+def _space(node: Node) -> list[dict[str, Any]]:
+    is_mounted = node.has_volume() and places.mounted(node.mount_point)
+    return places.space(["/", "/var", *([node.mount_point] if is_mounted else [])])
+
+
+def _is_volume(node: Node, dev: str) -> bool:
+    volume = block.device(node.volume)
+    return volume is not None and (files.read(volume / "dev") or "").strip() == dev

@@ -1,0 +1,67 @@
+"""The settings of a node's services, which work without Salt. ``checks/node.py`` describes the keys."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from hadb_core.pillar import interfaces
+from hadb_core.storage.storage_plan import staying
+
+# Not the server's own settings: the services restart when theirs change.
+_OF_DATABASE = (
+    "flavour",
+    "port",
+    "datadir",
+    "socket",
+    "pid_file",
+    "error_log",
+    "config_file",
+    "binary",
+    "user",
+)
+
+
+def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
+    """Return them for one node, without secrets."""
+    storage, database, vips = document["storage"], document["database"], document["vips"]
+    nics, heartbeat = interfaces.own(document, node), interfaces.heartbeat(document, node)
+    return {
+        "nodes": sorted(document["nodes"]),
+        "luns": [lun["wwid"] for lun in staying(storage["luns"])],
+        "multipath": storage["multipath"]["manage"],
+        "volume": f"{storage['vg']}/{storage['lv']}",
+        "filesystem": storage["filesystem"]["type"],
+        "mount_point": storage["filesystem"]["mount_point"],
+        "failover_after": storage.get("failover_after", 0),
+        "database": {key: database[key] for key in _OF_DATABASE}
+        | ({"tls": True} if "tls" in database else {}),
+        "backup": _of_backups(document),
+        "vips": {name: [vip["address"], nics[vip["interface"]]] for name, vip in vips.items()},
+        "witnesses": {name: vip.get("witnesses", []) for name, vip in vips.items()},
+        "links": [heartbeat["bond"]["name"]] if heartbeat["mode"] == "bond" else heartbeat["interfaces"],
+        "ours": sorted(address for one in document["nodes"].values() for address in _addresses(one)),
+        "sbd": "sbd" in document["fencing"],
+        "agents": document["pacemaker"]["agents"],
+    }
+
+
+def _addresses(node: Mapping[str, Any]) -> list[str]:
+    return [node["address"], *node["links"], *([node["bmc"]["address"]] if "bmc" in node else [])]
+
+
+def _of_backups(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fields of ``backup.settings.Settings``; none for a site without backups."""
+    backup, database = document["backup"], document["database"]
+    if "directory" not in backup:
+        return {}
+    return {
+        **{key: backup[key] for key in ("directory", "keep", "log")},
+        "keep_days": backup.get("keep_days", 0),
+        "offsite_every": backup.get("offsite", {}).get("every", 0),
+        "cluster": document["cluster_name"],
+        "nodes": sorted(document["nodes"]),
+        "config": database["config_file"],
+        "datadir": database["datadir"],
+        "socket": database["socket"],
+    }

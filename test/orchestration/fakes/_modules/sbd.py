@@ -1,0 +1,13 @@
+"""sbd is as the pillar that it is asked by says. Without SBD the real function too returns only `wwid`."""
+
+from hadb_core.storage import sbd
+
+
+def status(document):
+    """Return a healthy node's answer."""
+    if not (wanted := sbd.wanted(document)):
+        return {"wwid": ""}
+    header = {"timeout": wanted.timeout, "msgwait": wanted.msgwait, "slots": list(wanted.nodes)}
+    daemon = {"running": True, "corosync": True, "configured": True, "other_device": "", "own_watchdog": ""}
+    watchdog = {"software": False, "nowayout": False, "holder": ""}
+    return {"wwid": wanted.wwid, **daemon, "watchdog": watchdog, "lun": {"header": header, "content": []}}

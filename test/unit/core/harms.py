@@ -1,0 +1,374 @@
+"""For each code that a node reports, what brings it about on a `fake_host.Host`, and words that it has to say."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import time
+import xml.etree.ElementTree as ET
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+import certificates
+from fake_host import TIMEOUT, WWID, group, of_pacemaker
+
+from hadb_core import notices
+from hadb_core.backup import health, service
+from hadb_core.checks import table
+from hadb_core.database import db_directories
+from hadb_core.effects import daemon
+from hadb_core.findings import finding
+from hadb_core.process import directly
+
+LISTENS = "   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000 00:00000000\n"
+UNKNOWN = "2026-12-19 18:30:46 0 [ERROR] mariadbd: unknown variable 'max_conections=500'"
+NO_VOTE = "         1          1   A,NV,NMW db1 (local)\n"
+
+
+class Harm(NamedTuple):
+    """`act` comes before the monitor starts, `later` while it runs."""
+
+    code: str
+    words: str
+    act: Callable = lambda host: None
+    later: Callable = lambda host: None
+
+
+def answering(word, answer):
+    return lambda host: host.answers.update({word: answer})
+
+
+def removing(name):
+    return lambda host: host.remove(name)
+
+
+def using(percent):
+    return lambda host: host.space.append({"path": "/var", "space": percent, "inodes": 1})
+
+
+def of_server(code):
+    """The server's probe has tests of its own, in test/unit/monitor and test/tool."""
+
+    def plant(host):
+        host.monitor._server._findings = [finding(code, "the probe says so", "look")]
+
+    return Harm(code, "the probe says so", later=plant)
+
+
+def of_bmc(code):
+    """So have the logins to a BMC, in test/unit/fencing."""
+    fault = finding(code, "the BMC says so", "look")
+    return Harm(code, "the BMC says so", lambda host: host.bmc_faults.append(table.returned(fault)))
+
+
+def with_backups(host):
+    host.document["backup"] |= {"directory": "/backup", "log": True}
+
+
+def of_archiver(code, words, **measured):
+    def report(host):
+        now = time.time()
+        known = dataclasses.replace(health.Health(now, made=now, offsite_every=900), **measured)
+        host.attributes[notices.BACKUP, host.name] = notices.written(health.verdict(known, "/backup", now))
+        daemon.Reporter("hadb-backup.prom").export(lambda: service.gauges(known, now))
+
+    return Harm(code, words, with_backups, report)
+
+
+def of_scheduler(code, words, change=lambda host: None):
+    def act(host):
+        host.answers["crm_simulate"] = of_pacemaker("crm_simulate-nothing")
+        change(host)
+
+    return Harm(code, words, act)
+
+
+def setting(path, name, value):
+    def act(host):
+        pairs = ET.SubElement(host.cib.find(path), "instance_attributes", id="planted")
+        ET.SubElement(pairs, "nvpair", id="planted-pair", name=name, value=value)
+
+    return act
+
+
+def in_crm_mon(old, new):
+    def act(host):
+        assert old in host.answers["crm_mon"]
+        host.answers["crm_mon"] = host.answers["crm_mon"].replace(old, new)
+
+    return act
+
+
+def ban(host):
+    attributes = {"id": "cli-ban-db-on-db2", "rsc": "db", "node": "db2", "score": "-INFINITY"}
+    ET.SubElement(host.cib.find("configuration/constraints"), "rsc_location", attributes)
+
+
+def fail_probe(host):
+    host.answers["crm_mon"] = of_pacemaker("crm_mon-not_installed")
+
+
+def stop_fence_device(host):
+    root = ET.fromstring(host.answers["crm_mon"])
+    root.find(".//resource[@id='fence-db1']").set("failed", "true")
+    host.answers["crm_mon"] = ET.tostring(root, encoding="unicode")
+
+
+def leave_the_cluster(host):
+    in_crm_mon('name="db2" id="2" online="true"', 'name="db2" id="2" online="false"')(host)
+
+
+def remove_rule(host):
+    constraints = host.cib.find("configuration/constraints")
+    constraints.remove(constraints.find("*[@id='loc-db-health']"))
+
+
+def pin(host):
+    def simulate(_argv, cib):
+        return of_pacemaker(
+            "crm_simulate-nothing" if 'name="hadb-health" value="bad"' in cib else "crm_simulate-takeover"
+        )
+
+    host.answers["crm_simulate"] = simulate
+
+
+def wait_for_token(host):
+    host.write("corosync.conf", host.of_corosync("pair.conf").replace("token: 3000", "token: 30000"))
+    host.answers["time_since_token"] = "stats.srp.time_since_token_last_received (u64) = 20000"
+
+
+def stop_monitor(host):
+    host.watch(5)
+    host.watch = lambda *_: None
+    host.attributes[notices.SERVICE, host.name] = ""
+
+
+def run_old_release(host):
+    stop_monitor(host)
+    host.attributes |= {
+        (notices.SERVICE, host.name): "ok",
+        (notices.FITNESS, host.name): "LUN 36 is gone; look",
+    }
+
+
+def silence(host):
+    host.is_witnessed = False
+
+
+def lose_gateway(host):
+    silence(host)
+    host.segment._alive = {"10.20.0.99": float("inf")}
+
+
+def return_lately(host):
+    silence(host)
+    host.watch(25)
+    host.is_witnessed = True
+
+
+def lose_paths(host):
+    host.watch(3)
+    host.remove("block/dm-0/slaves/sdb")
+
+
+def unmap(host):
+    host.remove(f"dev/disk/by-id/dm-uuid-mpath-{WWID}")
+    for number, disk in enumerate(("sda", "sdb")):
+        host.write(f"block/{disk}/size", "2048")
+        host.write(f"block/{disk}/dev", f"8:{16 * number}")
+    host.answers["udevadm"] = "\n\n".join(
+        f"E: SUBSYSTEM=block\nE: DEVPATH=/block/{disk}\nE: ID_SERIAL={WWID}" for disk in ("sda", "sdb")
+    )
+
+
+def mount_stranger(host):
+    host.mount(host.home / "dbmnt")
+
+
+def link_mount_point(host):
+    (host.home / "dbmnt").rename(host.home / "elsewhere")
+    host.link("dbmnt", "elsewhere")
+
+
+def rename_account(host):
+    host.document["database"]["user"] |= {"name": "nobody-knows-it", "uid": 4_000_000_000}
+
+
+def renumber_account(host):
+    host.document["database"]["user"]["uid"] = 4_000_000_000
+
+
+def refuse_setting(host):
+    def server(argv, _stdin):
+        file = next(word.partition("=")[2] for word in argv if word.startswith("--defaults-file="))
+        return (7, UNKNOWN) if "max_conections" in Path(file).read_text() else ""
+
+    host.append("my.cnf", "[mysqld]\nmax_conections = 500\n")
+    host.answers["--help"] = server
+
+
+def with_option(line):
+    return lambda host: host.append("my.cnf", f"[mysqld]\n{line.format(home=host.home)}\n")
+
+
+def differing(option):
+    def act(host):
+        with_option(f"{option} = {host.write('shared', 'ours')}")(host)
+        host.attributes[notices.FILES, host.other] = f"{option}=0123456789abcdef"
+
+    return act
+
+
+def with_certificate(days):
+    def act(host):
+        with_option(f"ssl_cert = {host.write('cert.pem', certificates.issue('db', days=days).certificate)}")(
+            host
+        )
+
+        def openssl(argv, stdin):
+            return directly(argv, stdin=stdin, env={}, timeout=60)["stdout"]
+
+        host.answers["openssl"] = openssl
+
+    return act
+
+
+def confine(host):
+    host.write("kernel/profiles")
+    host.write("apparmor.d/mysqld", f"{host.home}/bin/mysqld {{\n  #include <local/mysqld>\n}}\n")
+
+
+def take_directory(host):
+    host.patch.setitem(db_directories._OF_THE_SYSTEM, str(host.home / "log"), "755")
+
+
+def bond(host, name="vec1", mode="active-backup 1", arp_interval=200, second=("0", "down", "1")):
+    """Make a NIC a bond; `second` has the carrier, the bond's verdict and the count of links of its second port."""
+    for file, text in {"slaves": "eth0 eth1", "mode": mode, "arp_interval": arp_interval}.items():
+        host.write(f"net/{name}/bonding/{file}", f"{text}\n")
+    for port, texts in {"eth0": ("1", "up", "1"), "eth1": second}.items():
+        for file, text in zip(
+            ("carrier", "bonding_slave/mii_status", "carrier_up_count"), texts, strict=True
+        ):
+            host.write(f"net/{port}/{file}", f"{text}\n")
+
+
+def lose_vote(host):
+    host.append("corosync.conf", "quorum {\n  device {\n    net {\n      host: 10.20.0.30\n    }\n  }\n}\n")
+    host.answers |= {"corosync-quorumtool": NO_VOTE, "-m icmap": (1, ""), "pgrep": (1, "")}
+
+
+def upgrade_collation(host):
+    rows = (
+        {"kind": "new tables", "value": "utf8mb3=utf8mb3_uca1400_ai_ci"},
+        {"kind": "tables", "name": "nova"},
+    )
+    host.answers["CHARACTER_SET_COLLATIONS"] = "\n".join(map(json.dumps, rows))
+
+
+def outgrow(host):
+    os.truncate(host.write("dbmnt/mysql/nova/instances.ibd"), 900 << 20)
+
+
+def another_zone(host):
+    offset = time.localtime().tm_gmtoff - 3600
+    host.answers["--protocol=tcp"] = json.dumps({"version": "11.8.9", "zone": "SYSTEM", "offset": offset})
+
+
+def installed(release):
+    def act(host):
+        host.answers["--version"] = f"mariadb from {release}-MariaDB, client 15.2"
+        host.attributes["hadb-reach", host.other] = "ok ok 11.8.9-MariaDB"
+
+    return act
+
+
+HARMS = (
+    Harm("storage-stalled", "cannot be read", later=lambda host: host.monitor._disks._unanswered.update({WWID: 0})),
+    Harm("network-lost", "on interface vec0 is lost", later=silence),
+    Harm("network-lost", "there is no interface vec0 for the VIPs", removing("net/vec0")),
+    Harm("gateway-lost", "10.20.0.1 does not answer", later=lose_gateway),
+    Harm("network-unsteady", "less than a minute", later=return_lately),
+    Harm("vip-conflict", "another host (aa:bb)", later=lambda host: host.segment._rivals.update(vip="aa:bb")),
+    Harm("vip-unreachable", "cannot connect", later=lambda host: host.monitor._vips._failures.update(vip=(0, "no"))),
+    Harm("server-silent", "does not answer", later=lambda host: setattr(host, "server_answers", False)),
+    *map(of_server, ("commits-stalled", "writes-blocked", "connections-full", "overloaded", "read-only")),
+    *map(of_server, ("server-refuses", "upgrade-due", "off-volume", "volume-full")),
+    of_scheduler("standby", "in standby", setting("configuration/nodes/*[@uname='db2']", "standby", "on")),
+    of_scheduler("maintenance", "in maintenance", setting("configuration/nodes/*[@uname='db2']", "maintenance", "on")),
+    of_scheduler("held", "banned from db2", ban),
+    of_scheduler("node-offline", "not in the cluster", leave_the_cluster),
+    of_scheduler("resource-failed", "db-lvm has failed there",
+                 setting("status/*[@uname='db2']/transient_attributes", "fail-count-db-lvm#start_0", "INFINITY")),
+    of_scheduler("probe-failed", "could not be probed", fail_probe),
+    of_scheduler("node-joining", "joining the cluster", in_crm_mon('pending="false"', 'pending="true"')),
+    of_scheduler("not-placed", "would not start"),
+    of_scheduler("node-outdated", "too old to join db1", leave_the_cluster),
+    Harm("heartbeat-silent", "no heartbeat for 20 s", wait_for_token),
+    Harm("fence-device", "cannot fence it", stop_fence_device),
+    Harm("not-ready", "LUN 36 is gone", later=run_old_release),
+    Harm("monitor-stopped", "does not report", later=stop_monitor),
+    Harm("rule-missing", "lacks hadb's rule", remove_rule),
+    Harm("pinned", "keeps the database on db1", pin),
+    Harm("files-removed", "the files of the running database are gone", removing("dbmnt/mysql/mysql")),
+    Harm("path-lost", "has 1 of 2 paths: sdb is dead", answering("multipathd", "sda ready\nsdb faulty")),
+    Harm("path-lost", "has 1 of 2 paths: sda is dead", lambda host: host.write("block/sda/device/state", "blocked")),
+    Harm("path-lost", "has 1 of 2 paths: the kernel has removed the others", later=lose_paths),
+    Harm("lun-unseen", "has 0 of 2 paths", answering("multipathd", "sda faulty\nsdb i/o timeout")),
+    Harm("single-path", "has one path only", removing("block/dm-0/slaves/sdb")),
+    Harm("no-multipath", "has no multipath map", unmap),
+    Harm("volume-unseen", "volume group db-vg is not seen, although its LUNs are", answering("vgs", (5, ""))),
+    Harm("volume-unseen", "volume group db-vg lacks 17 physical volumes", answering("vgs", group(missing=17))),
+    Harm("volume-foreign", "belongs to rescue", answering("vgs", group(owner="rescue"))),
+    Harm("check-failed", "the check for volume-unseen, volume-foreign cannot tell", answering("vgs", TIMEOUT)),
+    Harm("mount-point", "stranger is mounted at", mount_stranger),
+    Harm("mount-point", "by a symbolic link", link_mount_point),
+    Harm("hidden-files", "on the local disk: ibdata1", lambda host: host.write("dbmnt/ibdata1")),
+    Harm("filesystem-type", "the volume holds xfs", lambda host: host.mount(host.home / "dbmnt", "252:2", "xfs")),
+    Harm("filesystem-errors", "has recorded 3 errors", lambda host: host.write("ext4/dm-2/errors_count", "3\n")),
+    Harm("root-read-only", "the root filesystem is read-only", lambda host: host.mount("/", options="ro")),
+    Harm("disk-filling", "/var is filling up: 85 %", using(85)),
+    Harm("disk-full", "/var is full: 97 %", using(97)),
+    Harm("agent-missing", "agents/server is missing", lambda host: host.write("agents/server")),
+    Harm("server-unstartable", "no mariadb server is installed", removing("bin/mysqld")),
+    Harm("server-unstartable", "my.cnf is missing", removing("my.cnf")),
+    Harm("server-unstartable", "user nobody-knows-it is missing", rename_account),
+    Harm("server-unstartable", "not 4000000000", renumber_account),
+    Harm("server-unstartable", "unknown variable 'max_conections=500'", refuse_setting),
+    Harm("server-unstartable", "buffers need 64.0 GiB", with_option("innodb_buffer_pool_size = 64G")),
+    Harm("server-unstartable", "init.sql (init_file) is missing", with_option("init_file = {home}/init.sql")),
+    Harm("port-taken", "another program listens on port 3306", lambda host: host.write("sockets/tcp6", LISTENS)),
+    Harm("server-older", "the database server is 10.11, but the data is of 11.8", installed("10.11.18")),
+    Harm("server-newer", "a failover has no way back", installed("12.3.1")),
+    Harm("apparmor", "AppArmor does not let the server use", confine),
+    Harm("key-differs", "is not the same on both nodes", differing("file_key_management_filename")),
+    Harm("file-differs", "(init_file) is not the same on both nodes", differing("init_file")),
+    Harm("certificate-expiring", "expires in 4 days", with_certificate(days=5)),
+    Harm("certificate-expired", "so clients that verify it fail", with_certificate(days=-1)),
+    Harm("directory-taken", "log belongs to", take_directory),
+    Harm("collation", "new ones get utf8mb3_uca1400_ai_ci", upgrade_collation),
+    Harm("buffer-pool-small", "the tables have 900 MiB", outgrow),
+    Harm("time-zone", "NOW() would jump by 60 minutes", another_zone),
+    Harm("quorum-device", "10.20.0.30 does not vote for db1", lose_vote),
+    Harm("sbd-stopped", "sbd does not run", lambda host: host.document["fencing"].update(sbd={"wwid": "3600"})),
+    Harm("link-down", "heartbeat link 0 (vec1, 172.16.1.1) has no connection to db",
+         lambda host: host.answers.update({"-m stats": host.of_corosync("onelink.stats")})),
+    Harm("corosync-restart-due", "needs a restart on both nodes for totem.interface",
+         lambda host: host.write("corosync.conf", host.of_corosync("pair.conf").replace("5406", "6000"))),
+    Harm("bond-cable-lost", "eth1 of the bond vec1 has no link", bond),
+    Harm("cib-unsaved", "is older", lambda host: host.cib.set("epoch", "9999")),
+    Harm("one-fencing-level", "only BMCs fence"),
+    *map(of_bmc, ("bmc-login", "bmc-of-another", "bmc-address", "bmc-password-changing")),
+    Harm("archive-stopped", "does not report", with_backups),
+    of_archiver("archive-lag", "nothing is archived", through=0),
+    of_archiver("backup-failed", "the share is full", failure="the share is full"),
+    of_archiver("binlog-off", "no binary log", unlogged=True),
+    of_archiver("backup-missing", "no backup yet", made=0),
+    of_archiver("backup-late", "hours old", made=1),
+    of_archiver("archive-hole", "does not reach the present", hole="a binlog is missing"),
+    of_archiver("binlog-filtered", "binlog_do_db", omissions=("binlog_do_db",)),
+    of_archiver("offsite-failed", "no route", offsite=health.Offsite(0, "no route")),
+    of_archiver("offsite-late", "no off-site copy yet", offsite=health.Offsite()),
+)  # fmt: skip

@@ -1,0 +1,402 @@
+"""Every code of the runbook that a node reports is a row of the table, and each command reports it as the row says."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import re
+import time
+
+import pytest
+from fake_host import TIMEOUT, WWID, Host, group
+from fake_master import GOOD, FakeMaster, both
+from harms import HARMS, LISTENS, bond, differing, lose_gateway, outgrow, with_certificate
+
+import hadb_salt
+from documents import ROOT
+from hadb_core import notices
+from hadb_core.checks import heartbeat, network, pacemaker, server, storage, table
+from hadb_core.checks.table import ACTIVE, PASSIVE, By
+from hadb_core.monitor import fencing, release, schedule
+from hadb_core.port import instance
+from support import load
+
+RUNBOOK = (ROOT / "docs/runbook.md").read_text()
+OF_NODES = re.findall(
+    r"(?m)^### (.+)$", RUNBOOK[RUNBOOK.index("\n## Codes: ") : RUNBOOK.index("\n## Codes: check, verify")]
+)
+# What changed `hadb-health` in 1.1.0. No other code may.
+DEGRADING = {
+    *("storage-stalled", "network-lost", "network-unsteady", "gateway-lost", "volume-unseen", "mount-point"),
+    *("agent-missing", "server-unstartable", "port-taken", "root-read-only", "disk-full", "server-older"),
+    *("apparmor", "key-differs"),
+}
+# Rows of both roles, where this harm shows on one: the passive node compares its files, and fences the active one.
+ONLY_ON = {"there is no interface vec0 for the VIPs": PASSIVE, "fence-device": PASSIVE}
+ONLY_ON["file-differs"] = PASSIVE
+# Verify has a proof for these, under that proof's code.
+PROOFS = {"node-outdated": "cluster", "fence-device": "fencing"}
+# Errors that verify only warns of: somebody wants a standby, and the others end by themselves or with the upgrade.
+PASSING = ("standby", "node-joining", "heartbeat-silent", "not-ready")
+
+
+def roles(harm):
+    row = table.row(harm.code)
+    role = ONLY_ON.get(harm.code) or ONLY_ON.get(harm.words) or (row.role if row else ACTIVE)
+    return [one for one in (ACTIVE, PASSIVE) if role in (one, table.BOTH)]
+
+
+@pytest.fixture
+def passive(monkeypatch, tmp_path):
+    return Host(monkeypatch, tmp_path, is_active=False)
+
+
+@pytest.fixture
+def active(monkeypatch, tmp_path):
+    return Host(monkeypatch, tmp_path, is_active=True)
+
+
+def runners(host, **of_db2):
+    """The results of status, verify and check on a master whose nodes answer as this one does."""
+    facts = host.facts()
+    facts["db1"]["feature_set"] = "3.20.0"
+    facts["db2"] |= {"feature_set": "3.20.0", **of_db2}
+    master = FakeMaster(hadb_facts=facts, hadb_version=both(GOOD))
+    host.patch.setattr(hadb_salt, "functions", lambda opts, cluster=None: master.salt)
+    module = load("_runners/hadb.py")
+    return {verb: getattr(module, verb)() for verb in ("status", "verify", "check")}
+
+
+def gives_up_luns(host):
+    """Whether db1 would leave the database to this node."""
+    host.attributes[fencing.ATTRIBUTE, host.name] = fencing.PROVEN
+    host.node.name = "db1"
+    return release.obstacle(host.node) == ""
+
+
+def codes(found):
+    return [one["code"] for one in found]
+
+
+def test_the_runbook_the_table_and_the_harms_have_the_same_codes():
+    assert (
+        sorted(OF_NODES) == sorted({row.code for row in table.CHECKS}) == sorted({one.code for one in HARMS})
+    )
+
+
+def test_rows_of_one_code_have_one_severity():
+    assert all(row.severity == table.severity(row.code) for row in table.CHECKS)
+
+
+@pytest.mark.parametrize("is_active", [True, False], ids=[ACTIVE, PASSIVE])
+def test_a_healthy_node_reports_nothing(monkeypatch, tmp_path, is_active):
+    host = Host(monkeypatch, tmp_path, is_active).start()
+    host.watch()
+    results = runners(host)
+    assert host.line() == results["status"]["cluster"] == "OK: database on db1, db2 can take over"
+    assert (results["status"]["findings"], host.health) == ([], notices.GOOD)
+    assert (
+        codes(results["verify"]["findings"]) == ["one-fencing-level"] and "retcode" not in results["verify"]
+    )
+    assert "hadb_finding" not in host.metrics() and "hadb_service_ok 1" in host.metrics()
+    assert is_active or gives_up_luns(host)
+
+
+@pytest.mark.parametrize(
+    ("harm", "role"),
+    [pytest.param(one, role, id=f"{one.code}-{role}") for one in HARMS for role in roles(one)],
+)
+def test_each_command_reports_a_fault_as_its_row_says(monkeypatch, tmp_path, harm, role):
+    host, row = Host(monkeypatch, tmp_path, role == ACTIVE), table.row(harm.code)
+    harm.act(host)
+    harm.later(host.start())
+    host.watch(40)
+    results = runners(host, **({"feature_set": "3.16.2"} if harm.code == "node-outdated" else {}))
+    severity = "error" if (row.severity, role) == ("down", PASSIVE) else row.severity
+    where = "cluster" if harm.code == "one-fencing-level" else host.name
+
+    def reports(verb):
+        found = [one for one in results[verb]["findings"] if one["code"] == harm.code]
+        assert all((one["severity"], one["node"]) == (severity, where) for one in found), found
+        return any(harm.words in one["found"] for one in found)
+
+    assert reports("status") == (row.every is not By.VERIFY)
+    assert results["status"]["cluster"].startswith("OK: ") == (row.every is By.VERIFY)
+    assert results["status"]["cluster"].startswith("DOWN: ") == (severity == "down")
+    if harm.code != "node-outdated":
+        assert host.line() == results["status"]["cluster"]
+    if harm.code in PROOFS:
+        assert PROOFS[harm.code] in codes(results["verify"]["findings"])
+    else:
+        assert reports("verify") and reports("check")
+        assert harm.words in "".join(said for said in results["verify"].values() if isinstance(said, str))
+        assert ("retcode" in results["verify"]) == (severity != "warning" and harm.code not in PASSING)
+    series = f'hadb_finding{{code="{harm.code}",severity="{severity}"}} 1\n'
+    assert (series in host.metrics()) == (row.every not in (By.STATUS, By.VERIFY))
+    if role == PASSIVE:
+        assert (host.health != notices.GOOD) == (harm.code in DEGRADING)
+        if row.every is not By.STATUS:
+            assert gives_up_luns(host) == (harm.code not in DEGRADING)
+    elif harm.code not in ("storage-stalled", "network-lost", "gateway-lost"):
+        assert host.health == notices.GOOD
+
+
+def test_all_faults_are_reported_at_once_also_beside_a_check_that_cannot_tell(passive):
+    passive.answers["vgs"] = TIMEOUT
+    passive.write("sockets/tcp", LISTENS)
+    passive.remove("my.cnf")
+    passive.start().watch()
+    expected = ["server-unstartable", "port-taken", "check-failed"]
+    assert codes(passive.unfit()) == expected
+    assert sorted(codes(runners(passive)["status"]["findings"])) == sorted(expected)
+
+
+def test_a_check_that_cannot_tell_is_reported_once_that_has_lasted(passive):
+    passive.answers["vgs"] = TIMEOUT
+    passive.start().watch(schedule.PATIENCE)
+    assert passive.line().startswith("OK: ")
+    passive.watch(2)
+    assert passive.line().endswith("(docs/runbook.md#check-failed)") and "(on db2)" in passive.line()
+    passive.answers["vgs"] = group()
+    passive.watch(6)
+    assert passive.line().startswith("OK: ")
+
+
+def test_an_old_finding_neither_passes_nor_stays_when_its_check_cannot_tell(passive):
+    passive.answers["vgs"] = (5, "")
+    passive.start().watch(5)
+    passive.answers["vgs"] = TIMEOUT
+    for _ in range(schedule.PATIENCE + 5):
+        passive.watch(1)
+        assert passive.line().startswith("WARNING: ")
+    assert "#check-failed" in passive.line() and passive.health == notices.GOOD and gives_up_luns(passive)
+
+
+def test_a_check_that_never_ends_delays_no_other_and_is_not_started_again(passive):
+    started, at_once = [], schedule.threading.Thread
+
+    def thread(target, args, daemon):
+        if args[0].function is not storage.volume_group:
+            return at_once(target, args, daemon)
+        return at_once(started.append, args[:1], daemon)
+
+    schedule.threading.Thread = thread
+    passive.start().watch(10)
+    assert passive.health == notices.DEGRADED, "a node is not good before it has been checked"
+    passive.watch(60)
+    assert "cannot tell: it does not end" in passive.line() and passive.health == notices.GOOD
+    passive.write("sockets/tcp", LISTENS)
+    passive.watch(6)
+    assert "#port-taken" in passive.line() and len(started) == 1
+
+
+def test_a_lost_gateway_keeps_the_passive_node_from_taking_over_only_where_the_active_one_has_it(passive):
+    lose_gateway(passive.start())
+    passive.watch(10)
+    assert "db2 cannot take over" in passive.line()
+    passive.attributes[notices.SERVICE, "db1"] = passive.attributes[notices.SERVICE, "db2"]
+    assert "db2 can take over" in passive.line()
+
+
+def test_a_bug_in_a_check_is_a_finding(passive):
+    passive.answers["-m icmap"] = lambda *_: {}["resources"]
+    (one,) = passive.unfit()
+    assert one["warning"] and one["found"].endswith("cannot tell: KeyError: 'resources'")
+
+
+def test_without_multipathd_the_kernels_word_counts_and_the_rest_is_unknown(passive):
+    passive.answers["multipathd"] = (1, "error -104 receiving packet")
+    passive.write("block/sda/device/state", "transport-offline")
+    assert codes(passive.unfit()) == ["path-lost", "check-failed"]
+
+
+def test_a_failover_does_not_change_the_health_of_either_node(active):
+    active.start().watch()
+    active.remove("dev/db-vg")
+    active.write("mountinfo")
+    active.remove("dbmnt/mysql")
+    for _ in range(40):
+        active.watch(1)
+        assert active.health == notices.GOOD
+
+
+def test_what_a_check_found_across_a_failover_is_discarded(passive):
+    def take_over(*_):
+        if not passive.node.has_volume():
+            passive.write("dev/db-vg/db-vol")
+        return 5, ""
+
+    passive.answers["vgs"] = take_over
+    passive.start().watch(3)
+    assert "volume-unseen" not in passive.attributes[notices.SERVICE, "db2"]
+
+
+@pytest.mark.parametrize("is_active", [True, False], ids=[ACTIVE, PASSIVE])
+def test_an_idle_node_starts_few_programs(monkeypatch, tmp_path, is_active):
+    host = Host(monkeypatch, tmp_path, is_active).start()
+    host.watch(10)
+    host.ran.clear()
+    host.watch(300)
+    programs = [argv[0] for argv in host.ran if argv[0] != "attrd_updater"]
+    assert {name: programs.count(name) for name in programs} == {
+        "vgs": 1 if is_active else 10,
+        "multipathd": 10,
+        "corosync-cmapctl": 20,
+    }
+
+
+def test_the_server_is_asked_under_another_name_and_again_only_after_a_change(passive):
+    def asked():
+        return [argv[0].rpartition("/")[2] for argv in passive.ran if "--help" in argv]
+
+    passive.start().watch()
+    assert asked() == ["hadb-trial"]
+    passive.append("my.cnf", "[mysqld]\nback_log = 7\n")
+    passive.watch()
+    assert len(asked()) == 2
+
+
+def test_a_repair_shows_within_seconds(passive):
+    passive.answers["vgs"] = (5, "")
+    passive.start().watch(200)
+    passive.answers["vgs"] = group()
+    passive.watch(6)
+    assert passive.health == notices.GOOD
+
+
+def test_lvm_is_not_asked_while_a_lun_has_no_path_or_the_volume_is_being_made(passive):
+    passive.answers["vgs"] = (5, "")
+    for disk in ("sda", "sdb"):
+        passive.write(f"block/{disk}/device/state", "blocked")
+    assert codes(passive.unfit(storage)) == ["lun-unseen"]
+    for disk in ("sda", "sdb"):
+        passive.write(f"block/{disk}/device/state", "live")
+    passive.remove("cib.xml")
+    assert passive.unfit(storage) == []
+
+
+def test_a_filter_that_hides_the_volume_group_is_named(passive):
+    passive.answers |= {"vgs": (5, ""), "lvmconfig": 'devices {\n\tfilter=["r|.*|"]\n}'}
+    (one,) = passive.unfit()
+    assert f"hides LUN {WWID} from LVM" in one["remedy"]
+
+
+def test_a_holder_of_the_port_that_is_being_started_is_no_other_program(passive):
+    passive.write("sockets/tcp", LISTENS)
+    (passive.home / "run").mkdir()
+    turn = os.open(instance.STATE, os.O_RDONLY)
+    fcntl.flock(turn, fcntl.LOCK_EX)
+    assert passive.unfit() == []
+    os.close(turn)
+    assert codes(passive.unfit()) == ["port-taken"]
+
+
+def test_a_key_that_the_active_node_has_lost_is_no_difference(passive):
+    differing("file_key_management_filename")(passive)
+    passive.start().watch(2)
+    for theirs in (passive.attributes[notices.FILES, "db2"], "file_key_management_filename=absent", ""):
+        passive.attributes[notices.FILES, "db1"] = theirs
+        assert passive.unfit() == []
+
+
+def test_a_short_lived_certificate_is_no_standing_warning(passive):
+    # More than a quarter of its 41 days is left.
+    with_certificate(days=11)(passive)
+    passive.start().watch(2)
+    assert passive.unfit() == [] and "hadb_certificate_end_timestamp_seconds" in passive.metrics()
+
+
+@pytest.mark.parametrize(
+    ("how", "is_lost"),
+    [
+        ({"second": ("1", "down", "1")}, False),
+        ({"second": ("0", "down", "0")}, True),
+        ({"mode": "balance-rr 0", "second": ("1", "down", "1")}, True),
+        ({"mode": "802.3ad 4", "arp_interval": 0, "second": ("1", "up", "1")}, False),
+        ({"name": "bond0", "arp_interval": 0}, True),
+        ({"name": "bond0", "arp_interval": 0, "second": ("0", "down", "0")}, False),
+        ({"name": "bond9"}, False),
+    ],
+    ids=["idle", "dead since the boot", "silent", "lacp", "under a vlan", "never cabled", "not ours"],
+)
+def test_a_bond_lacks_a_cable_only_where_it_should_have_one(passive, how, is_lost):
+    bond(passive, **how)
+    passive.link("net/vec0/lower_bond0", "net/bond0")
+    assert codes(passive.unfit(network)) == ["bond-cable-lost"] * is_lost
+
+
+def test_the_buffer_pool_is_too_small_only_at_its_default_and_beside_unused_memory(active):
+    outgrow(active)
+    (one,) = active.unfit()
+    assert "`innodb_buffer_pool_size: 1792M`" in one["remedy"]
+    active.write("meminfo", "MemTotal:        8192000 kB\nMemAvailable:     900000 kB\n")
+    assert active.unfit() == []
+    active.write("meminfo", "MemTotal:        8192000 kB\nMemAvailable:    6144000 kB\n")
+    active.append("my.cnf", "[mysqld]\ninnodb_buffer_pool_size = 256M\n")
+    assert active.unfit() == []
+
+
+def test_a_stopped_corosync_is_no_finding_of_its_links_and_a_hung_one_is_unknown(passive):
+    passive.answers |= {"-m icmap": TIMEOUT, "pgrep": (1, "")}
+    assert passive.unfit(heartbeat) == []
+    passive.answers["pgrep"] = "812"
+    assert codes(passive.unfit(heartbeat)) == ["check-failed"]
+
+
+def test_an_agent_that_only_the_cib_names_is_missed_by_verify(passive):
+    passive.answers["--list-agents"] = passive.answers["--list-agents"].replace("LVM-activate", "other")
+    (one,) = passive.unfit(pacemaker)
+    assert (one["found"], one["warning"]) == ("agents are missing: ocf:heartbeat:LVM-activate", False)
+
+
+def test_a_stopped_pacemaker_cannot_tell_unless_there_is_no_cluster_yet(passive):
+    passive.answers["cibadmin"] = (102, "")
+    assert codes(passive.unfit(pacemaker)) == ["check-failed"]
+    passive.remove("cib.xml")
+    assert passive.unfit(pacemaker) == []
+
+
+@pytest.mark.parametrize(
+    ("file", "code"),
+    [
+        ("halvm", "path-lost"),
+        ("dbnode", "port-taken"),
+        ("corosync_daemon", "corosync-restart-due"),
+        ("pacemaker_takeover", "cib-unsaved"),
+    ],
+)
+def test_each_modules_unfit_is_a_filter(passive, file, code):
+    for one in ("path-lost", "port-taken", "corosync-restart-due", "cib-unsaved"):
+        next(harm for harm in HARMS if harm.code == one).act(passive)
+    module = load(f"_modules/{file}.py", salt={"cmd.run_all": passive.run_all})
+    assert codes(module.unfit(passive.document)) == [code]
+
+
+def test_readiness_has_what_the_storage_checks_read(active):
+    active.answers["multipathd"] = "sda ready\nsdb faulty"
+    assert load("_modules/halvm.py", salt={"cmd.run_all": active.run_all}).readiness(active.document) == {
+        "luns": {WWID: {"paths": {"sda": "running", "sdb": "faulty"}, "multipath": WWID}},
+        "volume": {"exists": True, "missing": 0, "system_id": "db1", "hidden": ""},
+        "mount_point": {"foreign": "", "link": "", "entries": []},
+        "type": "ext4",
+        "errors": 0,
+        "space": [],
+    }
+
+
+def test_a_time_zone_that_was_changed_after_the_minion_began_counts(passive, monkeypatch):
+    passive.answers["--protocol=tcp"] = json.dumps({"version": "11.8.9", "zone": "SYSTEM", "offset": 0})
+    with monkeypatch.context() as zone:
+        zone.setenv("TZ", "UTC0")
+        assert passive.unfit() == []
+        zone.setenv("TZ", "JST-9")
+        (reason,) = passive.unfit()
+    time.tzset()
+    assert reason["found"].endswith("NOW() would jump by 540 minutes")
+
+
+def test_without_its_account_the_server_is_not_asked(passive):
+    passive.document["database"]["user"] |= {"name": "nobody-knows-it", "uid": 4_000_000_000}
+    assert codes(passive.unfit(server)) == ["server-unstartable"]
+    assert not any("--help" in argv for argv in passive.ran)
