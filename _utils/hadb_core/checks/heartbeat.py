@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from hadb_core import files, notices
 from hadb_core.checks.node import Node
-from hadb_core.corosync import corosync_conf, corosync_plan, corosync_ready, corosync_runtime, quorum
+from hadb_core.corosync import corosync_conf, corosync_ready, corosync_runtime, quorum
 from hadb_core.errors import CommandFailed
 from hadb_core.findings import Finding, finding
 from hadb_core.process import RunAll, run
@@ -17,19 +17,23 @@ _TIMEOUT = 10  # s
 VOTE_RETURNS = 5  # s
 
 
-def corosync(node: Node) -> Iterator[Finding]:
-    """All links are connected, and the running Corosync does what its file says."""
-    try:
-        settings = _cmap(node, "icmap")
-    except CommandFailed:
-        # A stopped Corosync is another finding; a hung one is not.
-        if run(node.run_all, ["pgrep", "-x", "corosync"], answers=(0, 1)).code:
-            return
-        raise
-    links = corosync_runtime.membership(settings, _cmap(node, "stats", "stats.knet."), quorate=True)
-    changes = corosync_runtime.pending(settings, corosync_conf.parse(files.text(notices.OF_COROSYNC)))
-    pending = {"impact": corosync_plan.impact(changes), "changes": [change.path for change in changes]}
-    yield from corosync_ready.unfit(links, pending, node.links, node.other)
+def links(node: Node) -> Iterator[Finding]:
+    """All links are connected. Both ends of a link see the same, so one node looks."""
+    stats = _cmap(node, "stats", "stats.knet.")
+    # Corosync's other map has the names and addresses, and costs twice as much.
+    is_any_down = any(key.endswith(".connected") and not value for key, value in stats.items())
+    if is_any_down and (settings := _cmap(node, "icmap")):
+        membership = corosync_runtime.membership(settings, stats, quorate=True)
+        yield from corosync_ready.links_down(membership, node.links, node.other)
+
+
+def configuration(node: Node) -> Iterator[Finding]:
+    """The running Corosync does what its file says. Once it does, it is asked again only after the file has changed."""
+    text = files.read(notices.OF_COROSYNC)
+    if text and text != node.notes.corosync_conf and (settings := _cmap(node, "icmap")):
+        changes = corosync_runtime.pending(settings, corosync_conf.parse(text))
+        node.notes.corosync_conf = "" if changes else text
+        yield from corosync_ready.restart_due(changes, node.other)
 
 
 def quorum_device(node: Node) -> Iterator[Finding]:
@@ -61,5 +65,11 @@ def missing_vote(run_all: RunAll) -> Finding | None:
 
 
 def _cmap(node: Node, name: str, *prefix: str) -> corosync_runtime.Cmap:
-    said = run(node.run_all, ["corosync-cmapctl", "-m", name, *prefix], timeout=_TIMEOUT).out
+    """Return one of Corosync's maps; nothing where it is stopped, which is another finding."""
+    try:
+        said = run(node.run_all, ["corosync-cmapctl", "-m", name, *prefix], timeout=_TIMEOUT).out
+    except CommandFailed:
+        if run(node.run_all, ["pgrep", "-x", "corosync"], answers=(0, 1)).code:
+            return {}
+        raise
     return corosync_runtime.parse_cmap(said)

@@ -19,6 +19,8 @@ class Notes:
         How many paths each LUN has had.
     accepted
         What identifies the server and the option file that it has accepted.
+    corosync_conf
+        The file that the running Corosync was found to follow.
     client, certificates
         What identifies the client and the certificates, each with the last answer about it.
     """
@@ -26,6 +28,7 @@ class Notes:
     most_paths: dict[str, int] = field(default_factory=dict)
     failed_paths: int = 0
     accepted: object = None
+    corosync_conf: str = ""
     client: tuple[object, str] = (None, "")
     certificates: tuple[object, Any] = (None, None)
     certificate_end: float | None = None

@@ -10,7 +10,8 @@ from hadb_core.process import directly
 
 _URGENT = 2  # s
 _CALM = 15  # s
-_REACH_CALM = 30  # s
+# The passive node compares its server with the release in the peer's report; a calm active one needs only witnesses.
+_REACH_CALM, _REACH_CALM_ACTIVE = 30, 120  # s
 
 
 class PeerReader:
@@ -37,7 +38,7 @@ class PeerReader:
         is_troubled = own_health != GOOD or (peer_health and (peer_health != GOOD or needs_reach))
         if has_changed or is_troubled or node.now >= self._next_reach:
             node.peer = reach.parse(attributes.asked(directly, reach.ATTRIBUTE, node.other))
-            self._next_reach = node.now + _REACH_CALM
+            self._next_reach = node.now + (_REACH_CALM_ACTIVE if node.has_volume() else _REACH_CALM)
         node.peer_health = peer_health
         self.is_measured = True
         if node.has_volume() and own_health == GOOD and peer_health != BAD:

@@ -51,7 +51,7 @@ class Job:
         """Return whether it is time for the next run."""
         interval = self.intervals[is_active]
         if self.outcome.found or self.outcome.error:
-            interval = min(interval, _SOON if self.outcome.error else max(_SOON, interval / 10))
+            interval = min(interval, _SOON if self.outcome.error else max(_SOON, interval / 20))
         return self.began is None and now - self.ended >= interval
 
     def findings(self, now: float) -> list[Finding]:

@@ -278,11 +278,7 @@ def another_zone(host):
 
 
 def installed(release):
-    def act(host):
-        host.answers["--version"] = f"mariadb from {release}-MariaDB, client 15.2"
-        host.attributes["hadb-reach", host.other] = "ok ok 11.8.9-MariaDB"
-
-    return act
+    return answering("--version", f"mariadb from {release}-MariaDB, client 15.2")
 
 
 HARMS = (

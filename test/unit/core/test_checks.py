@@ -239,11 +239,10 @@ def test_an_idle_node_starts_few_programs(monkeypatch, tmp_path, is_active):
     host.ran.clear()
     host.watch(300)
     programs = [argv[0] for argv in host.ran if argv[0] != "attrd_updater"]
-    assert {name: programs.count(name) for name in programs} == {
-        "vgs": 1 if is_active else 10,
-        "multipathd": 10,
-        "corosync-cmapctl": 20,
-    }
+    expected = (
+        {"vgs": 1, "multipathd": 10} if is_active else {"vgs": 10, "multipathd": 10, "corosync-cmapctl": 10}
+    )
+    assert {name: programs.count(name) for name in programs} == expected
 
 
 def test_the_server_is_asked_under_another_name_and_again_only_after_a_change(passive):
@@ -338,10 +337,10 @@ def test_the_buffer_pool_is_too_small_only_at_its_default_and_beside_unused_memo
 
 
 def test_a_stopped_corosync_is_no_finding_of_its_links_and_a_hung_one_is_unknown(passive):
-    passive.answers |= {"-m icmap": TIMEOUT, "pgrep": (1, "")}
+    passive.answers |= {"corosync-cmapctl": TIMEOUT, "pgrep": (1, "")}
     assert passive.unfit(heartbeat) == []
     passive.answers["pgrep"] = "812"
-    assert codes(passive.unfit(heartbeat)) == ["check-failed"]
+    assert codes(passive.unfit(heartbeat)) == ["check-failed"] * 2
 
 
 def test_an_agent_that_only_the_cib_names_is_missed_by_verify(passive):
@@ -400,3 +399,13 @@ def test_without_its_account_the_server_is_not_asked(passive):
     passive.document["database"]["user"] |= {"name": "nobody-knows-it", "uid": 4_000_000_000}
     assert codes(passive.unfit(server)) == ["server-unstartable"]
     assert not any("--help" in argv for argv in passive.ran)
+
+
+def test_a_file_of_corosync_that_changes_later_is_compared_again(active):
+    active.start().watch()
+    active.write("corosync.conf", active.of_corosync("pair.conf").replace("5406", "6000"))
+    active.watch(31)
+    assert "#corosync-restart-due" in active.line()
+    active.answers["-m icmap"] = active.answers["-m icmap"].replace("5406", "6000")
+    active.watch(6)
+    assert active.line().startswith("OK: ")

@@ -9,15 +9,19 @@ from inline_snapshot import snapshot
 
 from hadb_core.checks import table
 from hadb_core.corosync import corosync_ready
+from hadb_core.corosync.corosync_plan import Change, compare
 from support import load
 
 UP = {"id": 0, "addr": "172.16.1.1", "peers": {"db2": True}}
 DOWN = {"id": 1, "addr": "172.16.2.1", "peers": {"db2": False}}
-SETTLED = {"impact": "none", "changes": {}}
 
 
-def ask(membership: dict[str, Any], pending: dict[str, Any] = SETTLED) -> Any:
-    return [table.returned(one) for one in corosync_ready.unfit(membership, pending, ["vec1", "vec2"], "db2")]
+def ask(membership: dict[str, Any], changes: tuple[Change, ...] = ()) -> Any:
+    found = (
+        *corosync_ready.links_down(membership, ["vec1", "vec2"], "db2"),
+        *corosync_ready.restart_due(changes, "db2"),
+    )
+    return [table.returned(one) for one in found]
 
 
 def member(*links: dict[str, Any], members: tuple[str, ...] = ("db1", "db2")) -> dict[str, Any]:
@@ -38,10 +42,8 @@ def test_a_link_that_is_down_is_named_by_its_interface() -> None:
 
 
 def test_a_change_that_needs_a_restart_is_told_before_a_node_restarts_alone() -> None:
-    change = {
-        "impact": "restart",
-        "changes": {"totem.interface[0].mcastport": {"old": "5405", "new": "6000"}},
-    }
+    port = "totem.interface[0].mcastport"
+    change = tuple(compare({port: "5405"}, {port: "6000"}))
     assert ask(member(UP), change) == snapshot(
         [
             {
