@@ -96,8 +96,8 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
         As for ``hadb.facts`` and ``hadb_master.ask``.
 
     A node that cannot tell has the one topic ``minion``: ``{"error": why, "remedy": what to do}``, with the ``code``
-    ``minion-silent`` where no answer came. One whose function fails may only have older modules, or none. It gets
-    the master's modules and pillar and is asked again, and so is one with an older pillar, unless the master's is invalid.
+    ``minion-silent`` where no answer came. One whose function fails may only have older modules, or none: it gets the
+    master's, and is asked again. A node with an older pillar gets the master's too, unless that is invalid.
 
     CLI Example:
 
@@ -121,7 +121,10 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
     refresh = bool(broken or behind) and not __salt__["hadb.faults"]()
     if broken or refresh:
         again = {node: minion for node, minion in _nodes().items() if node in (*broken, *behind)}
-        _synced(again, refresh)
+        if broken:
+            _synced(again, refresh)
+        else:
+            ask("saltutil.refresh_pillar", kwarg={"wait": True}, nodes=again)
         second = ask("hadb.facts", [topics], given, nodes=again, quick=quick)
         answered["found"].update(second["found"])
         answered["failed"] = {**answered["failed"], **second["failed"]}

@@ -123,13 +123,13 @@ def test_a_node_whose_function_fails_though_its_modules_are_right_gets_the_pilla
 def test_a_node_with_an_older_pillar_gets_the_masters_and_is_asked_again():
     current = {"sbd": "new", "digest": digest(FakeMaster().settings)}
     answers = [{"db1": current, "db2": {"sbd": "old", "digest": "0123"}}, {"db2": current}]
-    master = FakeMaster(hadb_facts=answers, hadb_version=both(GOOD))
+    master = FakeMaster(hadb_facts=answers)
     assert master.module.facts(["sbd"]) == both(current)
     assert [(function, minions) for function, minions, _ in master.asked[1:]] == [
-        ("hadb.version", ["db2"]),
+        ("saltutil.refresh_pillar", ["db2"]),
         ("hadb.facts", ["db2"]),
     ]
-    assert master.asked[1][2]["kwarg"] == {"refresh": True}
+    assert master.asked[1][2]["kwarg"] == {"wait": True}
 
 
 def test_an_invalid_pillar_stays_on_the_master():
