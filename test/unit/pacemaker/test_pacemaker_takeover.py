@@ -71,11 +71,10 @@ def test_what_either_nodes_monitor_tells_counts_and_so_does_its_silence(
     commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, out='value="fit"')
     for name, value in {"db2": "ok", "db1": "ok", node: said}.items():
         commands.expect([*FITNESS[:3], "hadb-service", "--node", name], out=f'value="{value}"')
-    if code == "vip-unreachable":
-        # Such a warning does not hide whether the health rule would work.
-        commands.expect(SIMULATE, out=real("crm_simulate-takeover"))
     foreseen = module.takeover()
-    (finding,) = foreseen["findings"]
+    finding, *others = foreseen["findings"]
+    # Neither node has published its health in the captured CIB, which a mere warning does not hide.
+    assert [one["code"] for one in others] == (["monitor-stopped"] * 2 if code == "vip-unreachable" else [])
     assert (foreseen["ready"], finding["node"], finding["code"], finding["severity"]) == (
         True,
         node,
