@@ -10,6 +10,11 @@ from hadb_core.pillar.document import merge
 
 _CA = certificates.issue("ca")
 _BACKUP = {"directory": "/backup"}
+_OFFSITE = {
+    "repository": "s3:https://s3.example.org/nova-db",
+    "password": "lab-only-restic",
+    "environment": {"AWS_ACCESS_KEY_ID": "hadb", "AWS_SECRET_ACCESS_KEY": "lab-only-s3"},
+}
 _STRIP = {"agent": "fence_apc_snmp", "options": {"ip": "10.20.0.110", "plug": 1}}
 SECTIONS = {
     "sbd": {"fencing": {"sbd": {"wwid": "360014052000000000000000000000000"}}},
@@ -22,7 +27,7 @@ SECTIONS = {
         }
     },
     "backup": {"backup": _BACKUP},
-    "offsite": {"backup": {**_BACKUP, "offsite": {"repository": "/vault", "password": "lab-only-restic"}}},
+    "offsite": {"backup": {**_BACKUP, "offsite": _OFFSITE}},
     "vip": {"vips": {"cinder": {"address": "10.20.0.52", "prefix_length": 24, "interface": "vec0"}}},
 }
 
