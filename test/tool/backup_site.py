@@ -48,19 +48,19 @@ class Site(Node):
             "attrd_updater",
             '[ "$1" = --query ] && exec cat /run/told; [ "$3" != hadb-backup ] || echo "value=\\"$5\\"" >/run/told',
         )
-        self.settings = {}
-        self.configure(directory=PLACE, cluster=cluster, nodes=[gethostname()])
+        self.backups = {}
+        self.set_backups(directory=PLACE, cluster=cluster, nodes=[gethostname()])
         subprocess.run(["cp", "-a", template, self.datadir], check=True)
         self.restart(**settings)
         self.query("CREATE DATABASE shop", "CREATE TABLE shop.sold (id INT PRIMARY KEY, note LONGBLOB)")
         return self
 
-    def configure(self, **more):
+    def set_backups(self, **more):
         """Write the settings of backups, also as the releases up to 1.1 read them."""
-        self.settings |= more
-        (self.work / "etc/monitor.json").write_text(json.dumps({"backup": self.settings}))
+        self.backups |= more
+        (self.work / "etc/monitor.json").write_text(json.dumps({"backup": self.backups}))
         lines = (
-            f"{key}={' '.join(value) if key == 'nodes' else value}\n" for key, value in self.settings.items()
+            f"{key}={' '.join(value) if key == 'nodes' else value}\n" for key, value in self.backups.items()
         )
         (self.work / "etc/backup.conf").write_text("".join(lines))
 

@@ -20,7 +20,7 @@ def connect(site, password=PASSWORD):
     site.program(
         "ssh", "[ ! -e /run/dead ] || { touch /run/hangs; exec sleep 600; }; exec /usr/lib/sftp-server"
     )
-    site.configure(datadir="/dbmnt/mysql", offsite_every=900)
+    site.set_backups(datadir="/dbmnt/mysql", offsite_every=900)
     done = site.state("dbbackup.offsite_configured", name=REPOSITORY, keep_days=2)
     assert done["result"] and password not in json.dumps(done), done
     return done
