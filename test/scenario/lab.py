@@ -52,6 +52,11 @@ _REBOOT_SECONDS = 120.0
 _FORMULA = ("salt", "salt-run")
 
 
+def in_a_login(command: str) -> str:
+    """Return a command that runs where Debian's libpam-systemd puts a login."""
+    return f"systemd-run --quiet --scope --slice=user.slice {command}"
+
+
 def is_lone_level(said: str) -> bool:
     """Return whether a text is nothing but the warning that only BMCs fence."""
     return said.startswith("cluster, one-fencing-level:") and "\n" not in said
@@ -64,18 +69,18 @@ class FrontEndError(LabError):
 class Lab:
     """One lab, by the name in ``HADB_LAB``.
 
-    file
-        Its pillar.
+    file, topology
+        Its pillar, and its topology where that is not the default one.
     deeds
         What was asked of it so far.
     ways
         ssh's options for nodes that are not reached over the management network.
     """
 
-    def __init__(self, file: Path = PILLAR) -> None:
+    def __init__(self, file: Path = PILLAR, topology: Path | None = None) -> None:
         self.deeds: list[Deed] = []
         self.run: RunDir = locate()
-        self.file = file
+        self.file, self.topology = file, topology
         self.pillar: dict[str, Any] = yaml.safe_load(file.read_text(encoding="utf-8"))["hadb"]
         defaults = yaml.safe_load(DEFAULTS.read_text(encoding="utf-8"))
         self.storage: dict[str, Any] = {**defaults["storage"], **self.pillar.get("storage", {})}
@@ -224,7 +229,7 @@ class Lab:
         said = (str(value) for key, value in self.runner("verify").items() if key != "findings")
         return {one for one in said if not is_lone_level(one)}
 
-    def apply(self, *words: str, target: str = "*") -> CompletedProcess[str]:
+    def apply(self, *words: str, target: str = "db*") -> CompletedProcess[str]:
         """Run ``state.apply hadb`` on nodes; the result may be a failure."""
         return self.verb("salt", "--out=json", "--static", "-t", "60", target, "state.apply", "hadb", *words, check=False,
                          timeout=ORCHESTRATION_SECONDS)  # fmt: skip

@@ -22,9 +22,6 @@ def initiator_files(topology: Topology, node: Node) -> Files:
         "usr/lib/hadb-lab/iscsi-login": File(_login_script(topology, node), 0o755),
         unit: File(_LOGIN_SERVICE),
         f"etc/systemd/system/multi-user.target.wants/{LOGIN_UNIT}": File(f"/{unit}", link=True),
-        # The distribution's own service logs out at shutdown, under a mounted database,
-        # and holds back the boot while a portal is silent. An HBA does neither.
-        "etc/systemd/system/open-iscsi.service": File("/dev/null", link=True),
     }
 
 
@@ -39,20 +36,6 @@ def target_files(topology: Topology) -> Files:
     }
 
 
-def _session_settings(topology: Topology) -> dict[str, int]:
-    """Return how long, in seconds, a session waits; an adapter reports a lost path soon."""
-    return {
-        "node.session.timeo.replacement_timeout": topology.iscsi.replacement_timeout_seconds,
-        "node.session.initial_login_retry_max": 1,
-        "node.session.err_timeo.abort_timeout": 5,
-        "node.session.err_timeo.lu_reset_timeout": 5,
-        "node.session.err_timeo.tgt_reset_timeout": 5,
-        "node.conn[0].timeo.login_timeout": 5,
-        "node.conn[0].timeo.noop_out_interval": 2,
-        "node.conn[0].timeo.noop_out_timeout": 3,
-    }
-
-
 def _login_script(topology: Topology, node: Node) -> str:
     addresses = " ".join(f"{address}:{_PORT}" for address in portals(topology))
     ports = "".join(
@@ -61,10 +44,7 @@ def _login_script(topology: Topology, node: Node) -> str:
         for position, card in enumerate(node.interfaces)
         if card.network in topology.iscsi.portals
     )
-    settings = "".join(
-        f"    iscsiadm -m node -T \"$target\" -p \"$1\" -o update -n '{name}' -v {value}\n"
-        for name, value in _session_settings(topology).items()
-    )
+    replacement = f"-n node.session.timeo.replacement_timeout -v {topology.iscsi.replacement_timeout_seconds}"
     return f"""\
 #!/bin/sh
 # Log in to every portal of the array, and go on trying where it is late or cut off.
@@ -72,21 +52,18 @@ def _login_script(topology: Topology, node: Node) -> str:
 {ports}target={topology.iscsi.target}
 describe() {{
     iscsiadm -m node -T "$target" -p "$1" -o new
-    # A new record does not always take iscsid.conf's values.
-{settings}}}
+    iscsiadm -m node -T "$target" -p "$1" -o update {replacement}
+}}
 log_in() {{
-    iscsiadm -m node -T "$target" -p "$1" >/dev/null 2>&1 || describe "$1" || return
     iscsiadm -m node -T "$target" -p "$1" --login
     # 15: there is such a session already.
     case $? in 0|15) ;; *) return 1 ;; esac
 }}
-wanted="{addresses}"
-while [ -n "$wanted" ]; do
-    missing=
-    for portal in $wanted; do log_in "$portal" || missing="$missing $portal"; done
-    wanted=$missing
-    if [ -n "$wanted" ]; then sleep 1; fi
+for portal in {addresses}; do
+    iscsiadm -m node -T "$target" -p "$portal" >/dev/null 2>&1 || describe "$portal"
+    until log_in "$portal"; do sleep 1; done &
 done
+wait
 """
 
 

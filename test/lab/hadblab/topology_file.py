@@ -113,7 +113,7 @@ def _bmc_settings(table: Table, defaults: dict[str, Any]) -> dict[str, Any]:
         "password": table.text(
             "password", r"[!#-\[\]-~]{1,20}", '1-20 visible ASCII characters without " and \\', *default("password")
         ),
-        "power_off_seconds": table.amount("power_off_seconds", float, 0, 60, *default("power_off_seconds", 0.0)),
+        "power_off_seconds": table.amount("power_off_seconds", float, 0, 60, *default("power_off_seconds", 4.0)),
         "firmware_seconds": table.amount("firmware_seconds", float, 0, 300, *default("firmware_seconds", 0.0)),
         "cipher_zero": table.get("cipher_zero", bool, *default("cipher_zero", False)),
         "speaks": table.text("speaks", "ipmi|redfish", '"ipmi" or "redfish"', *default("speaks", "ipmi")),
@@ -142,7 +142,7 @@ def _iscsi(table: Table) -> Iscsi:
     found = Iscsi(
         target=table.text("target", r"iqn\.\d{4}-\d{2}\.[a-z0-9.-]+:[a-z0-9.:-]+", "an iqn. name"),
         portals=tuple(portals),
-        replacement_timeout_seconds=table.amount("replacement_timeout_seconds", int, 1, 600, 5),
+        replacement_timeout_seconds=table.amount("replacement_timeout_seconds", int, 1, 600, 120),
     )
     table.finish()
     return found

@@ -9,6 +9,7 @@ from contextlib import suppress
 from hadblab.errors import LabError
 from scenario.at_once import of_each
 from scenario.client.writer import Writer
+from scenario.lab import in_a_login
 from scenario.verdict.invariants import UNSERVED_SECONDS, Told
 
 # Each question costs a node seconds of its one processor.
@@ -44,5 +45,5 @@ class StatusWatch:
         began = time.monotonic()
         # A node without power says nothing, which is no OK.
         with suppress(LabError):
-            line = self._writer.lab.ask(node, "hadb-status", check=False, timeout=60).stdout.strip()
-            self._told.append(Told(node, began, time.monotonic(), line))
+            done = self._writer.lab.ask(node, in_a_login("hadb-status"), check=False, timeout=60)
+            self._told.append(Told(node, began, time.monotonic(), done.stdout.strip()))

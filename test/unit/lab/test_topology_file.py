@@ -117,7 +117,7 @@ def test_node_overrides_the_shared_bmc_settings():
     doc["nodes"]["db1"]["bmc"]["power_off_seconds"] = 2
     topology = topology_file.parse(doc)
     assert topology.nodes["db1"].bmc.power_off_seconds == 2
-    assert topology.nodes["db2"].bmc.power_off_seconds == 0
+    assert topology.nodes["db2"].bmc.power_off_seconds == 4
 
 
 def test_file_that_is_not_toml_is_one_line(tmp_path: Any):
