@@ -153,7 +153,7 @@ sites: setup ## build and break sites that differ from the lab's own, and write 
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m sites $(if $(SITES),-k '$(SITES)'); \
 	    code=$$?; PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.sites && exit $$code
 
-chaos: setup ## random faults, also two at once, while a client writes. SEED=n COUNT=n FROM=n; two minutes a step
+chaos: setup ## random faults, also two at once, while a client writes. SEED=n COUNT=n FROM=n SITE=everything; two minutes a step
 	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.chaos $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT)) $(if $(FROM),--from $(FROM)) $(if $(DRY_RUN),--dry-run)
 
 controls: setup ## break one setting after the other: does the suite go red for it? hours; CONTROLS=a,b for some

@@ -63,6 +63,7 @@ nav:
       - Example pillars: docs/examples/README.md
       - Functions: docs/reference/README.md
       - What is on a node: docs/on-a-node.md
+      - Timeouts: docs/timeouts.md
       - A finished CIB: docs/cib.md
       - Security: docs/security.md
       - Guarantees and limits: docs/guarantees.md

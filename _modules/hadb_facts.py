@@ -304,6 +304,10 @@ def _settings(settings: Settings) -> list[str]:
     return found
 
 
+def _configuration(settings: Settings) -> list[dict[str, str]]:
+    return [*__salt__["pacemaker.objections"](settings), *fresh.refusals(__salt__["cmd.run_all"], settings)]
+
+
 def _backup(settings: Settings) -> dict[str, Any]:
     logged = settings["backup"].get("log")
     unsaved = __salt__["dbbackup.unsaved"](settings["database"]["socket"]) if logged else []
@@ -328,6 +332,6 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "backup": _backup,
     "feature_set": _feature_set,
     "offsite": lambda settings: attributes.asked(__salt__["cmd.run_all"], notices.OFFSITE),
-    "configuration": lambda settings: __salt__["pacemaker.objections"](settings),
+    "configuration": _configuration,
     "settings": _settings,
 }

@@ -7,11 +7,11 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core import MANAGED, files
-from hadb_core.effects import cluster, watchdog
+from hadb_core import MANAGED, files, timeouts
+from hadb_core.effects import cluster, sbd_lun, transport, watchdog
 from hadb_core.errors import CommandFailed, NotProven, Refused, Unreadable
 from hadb_core.process import runner
-from hadb_core.storage import block_lun, sbd
+from hadb_core.storage import block_lun, sbd, sbd_plan
 
 __virtualname__ = "sbd"
 
@@ -32,7 +32,7 @@ def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
         The merged settings; default: this minion's own.
 
     ``wwid`` is the LUN that hadb has set sbd up for, or ``""``. Where the pillar has SBD there are also ``running``,
-    ``watchdog``, and ``lun`` with the timeouts and slots of its ``header``.
+    ``watchdog``, the seconds of a ``path_failover``, and ``lun`` with the timeouts and slots of its ``header``.
 
     CLI Example:
 
@@ -50,7 +50,8 @@ def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
     known["active"] = Path("/dev", document["storage"]["vg"], document["storage"]["lv"]).exists()
     if not wanted:
         return {**known, "holds_pacemaker": known["running"] and _holds_pacemaker(daemon)}
-    device = sbd.configured_device(text)
+    device, run_all, lun = sbd.configured_device(text), __salt__["cmd.run_all"], _lun(wanted.wwid)
+    is_watched = known["running"] and lun and Path(wanted.device).exists()
     return {
         **known,
         "corosync": _unit("corosync.service")["ActiveState"] == "active",
@@ -59,8 +60,11 @@ def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
         if Path(device or wanted.device).resolve() == Path(wanted.device).resolve()
         else device,
         "own_watchdog": sbd.own_watchdog(text),
-        "watchdog": watchdog.described(wanted.watchdog),
-        "lun": _lun(wanted.wwid),
+        "watchdog": watchdog.described(run_all, wanted.watchdog),
+        "watchdog_in_use": bool(known["wwid"]) and sbd.configured_watchdog(text) == wanted.watchdog,
+        "path_failover": transport.planned_failover(run_all, [wanted.wwid], document["storage"]["multipath"]),
+        "lun": lun,
+        "write_error": sbd_lun.write_error(wanted.device) if is_watched else "",
     }
 
 
@@ -91,11 +95,13 @@ def relied_on() -> bool:
     return any(one.get("type") in sbd.AGENTS for one in root.iterfind("configuration/resources//primitive"))
 
 
-def create(document: dict[str, Any]) -> None:
+def create(document: dict[str, Any], timeout: int = 0) -> None:
     """Internal. Write SBD's header to its LUN. Refused unless the LUN is blank.
 
     document
         The merged settings.
+    timeout
+        The watchdog timeout in seconds; default: the pillar's, or what this node needs.
 
     CLI Example:
 
@@ -106,7 +112,9 @@ def create(document: dict[str, Any]) -> None:
     wanted = _wanted(document)
     if _lun(wanted.wwid) != {"header": None, "content": []}:
         raise Refused(f"LUN {wanted.wwid} is not blank, or not seen", "`salt-run hadb.check`")
-    _run("sbd", "-d", _mapped(wanted), "-1", str(wanted.timeout), "-4", str(wanted.msgwait), "create")
+    device = _mapped(wanted)
+    timeout = timeout or sbd_plan.new_header(wanted, [status(document)])["timeout"]
+    _run("sbd", "-d", device, "-1", str(timeout), "-4", str(timeouts.msgwait(timeout)), "create")
 
 
 def arm(document: dict[str, Any]) -> None:
@@ -139,7 +147,7 @@ def arm(document: dict[str, Any]) -> None:
             "--collect",
             *needs,
             "true",
-            timeout=wanted.longest_msgwait + 60,
+            timeout=_msgwait(wanted) + 60,
         )
     except CommandFailed as error:
         # Corosync requires sbd: one that cannot start would keep the node out of the cluster after its next boot.
@@ -192,9 +200,14 @@ def ping(node: str) -> int:
         salt db1 sbd.ping db2
     """
     wanted = _wanted(__salt__["hadb.document"]())
-    _run("sbd", "-d", wanted.device, "ping", node, timeout=wanted.longest_msgwait + 30)
-    header = (_lun(wanted.wwid) or {}).get("header")
-    return int(header["msgwait"]) if header else wanted.msgwait
+    # `sbd ping` exits with 0 whether or not its message was written, or answered.
+    if why := sbd_lun.write_error(wanted.device):
+        raise Refused(*sbd_plan.unwritable(wanted, why))
+    msgwait = _msgwait(wanted)
+    _run("sbd", "-d", wanted.device, "ping", node, timeout=msgwait + 30)
+    if sbd.message(_run("sbd", "-d", wanted.device, "list").out, node) != "clear":
+        raise Refused(f"{node} has not read its SBD mailbox within {msgwait} s", "`journalctl -u sbd` there")
+    return msgwait
 
 
 def stall(confirm: str = "") -> None:
@@ -218,6 +231,12 @@ def _wanted(document: dict[str, Any]) -> sbd.Wanted:
     if wanted := sbd.wanted(document):
         return wanted
     raise Refused(f"the pillar has no {sbd.KEY}", "docs/howto/sbd.md")
+
+
+def _msgwait(wanted: sbd.Wanted) -> int:
+    if header := sbd.header(sbd_lun.start(wanted.device)):
+        return int(header["msgwait"])
+    raise Refused(f"LUN {wanted.wwid} has no SBD header", "`salt-run hadb.deploy`")
 
 
 def _mapped(wanted: sbd.Wanted) -> str:

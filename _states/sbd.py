@@ -82,6 +82,7 @@ def agreed(name: str, nodes: dict[str, str]) -> dict[str, Any]:
                     **__salt__["hadb.this_run"](),
                 )
             else:
-                remote.answers(__salt__, node, f"sbd.{step.do}", [__salt__["hadb.document"]()])
+                named = {key: value for key, value in step.args.items() if key != "node"}
+                remote.answers(__salt__, node, f"sbd.{step.do}", [__salt__["hadb.document"]()], **named)
 
     return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="SBD is as the pillar says")

@@ -11,7 +11,7 @@
 {% do settings.update({key: value}) %}
 {% endfor %}
 {% if "quorum_device" in settings %}
-{% do settings.update({"quorum_device": dict(settings.quorum_device, mount_point=hadb.storage.filesystem.mount_point)}) %}
+{% do settings.update({"quorum_device": dict(settings.quorum_device, mount_point=hadb.storage.filesystem.mount_point, sbd=hadb.fencing.get("sbd"))}) %}
 {% endif %}
 
 include:

@@ -1,27 +1,14 @@
-# What: hadb's own fence agents, where Pacemaker looks for agents (hadb:fencing:agent: fence_hadb, hadb:fencing:reservations).
+# What: hadb's own fence agents, where Pacemaker looks for agents.
 # Scope: node. Safe to re-run at any time; the next fencing uses a new one.
 {% from "hadb/release.jinja" import release with context %}
 include:
   - hadb.pacemaker.agents
 
-hadb fence agent is installed:
+{% for name, what in (("fence_hadb", ""), ("fence_hadb_reservation", " for reservations"), ("fence_hadb_sbd", " for SBD")) %}
+hadb fence agent{{ what }} is installed:
   file.managed:
-    - name: /usr/sbin/fence_hadb
-    - source: salt://hadb/files/fence_hadb
-    - template: jinja
-    - context:
-        release: {{ release | json }}
-    - user: root
-    - group: root
-    - mode: '0755'
-    - require:
-      - file: hadb common part of the agents is installed, agent
-      - file: hadb common part of the agents is installed, fence
-
-hadb fence agent for reservations is installed:
-  file.managed:
-    - name: /usr/sbin/fence_hadb_reservation
-    - source: salt://hadb/files/fence_hadb_reservation
+    - name: /usr/sbin/{{ name }}
+    - source: salt://hadb/files/{{ name }}
     - template: jinja
     - context:
         release: {{ release | json }}
@@ -32,6 +19,7 @@ hadb fence agent for reservations is installed:
       - file: hadb common part of the agents is installed, agent
       - file: hadb common part of the agents is installed, fence
       - file: hadb common part of the agents is installed, reservation
+{% endfor %}
 
 hadb registry that makes ipmitool quick is installed:
   file.managed:

@@ -13,6 +13,21 @@ hadb Pacemaker outlives a server that is killed for its memory:
     - user: root
     - group: root
 
+hadb logins yield to a failover:
+  file.managed:
+    - name: /etc/systemd/system/user.slice.d/hadb.conf
+    - source: salt://hadb/files/user.slice.conf
+    - makedirs: True
+    - mode: '0644'
+    - user: root
+    - group: root
+
+hadb systemd knows the weight of logins:
+  module.run:
+    - service.systemctl_reload: []
+    - onchanges:
+      - file: hadb logins yield to a failover
+
 # Looking at the unit, Salt has systemd read its files again when they have changed.
 hadb Pacemaker starts at boot:
   hadb_unit.enabled:

@@ -39,7 +39,7 @@ def test_no_release_replaces_what_the_agents_of_another_one_read(tmp_path, minio
     assert not theirs & (touched | common_parts(released.CHECKOUT))
 
 
-@pytest.mark.parametrize(("sls", "readers"), [("hadb.fencing.agent", 7), ("hadb.pacemaker.fitness", 5)])
+@pytest.mark.parametrize(("sls", "readers"), [("hadb.fencing.agent", 8), ("hadb.pacemaker.fitness", 5)])
 def test_what_a_file_reads_is_installed_before_it(minion, sls, readers):
     states = minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", sls)
     there, reads = set(), []
@@ -63,4 +63,4 @@ def test_salt_installs_each_file_with_the_version_and_no_other_change(minion, tm
         assert target.exists(), result
         assert target.read_text() == raw.replace("{{ release }}", VERSION), state["name"]
         versioned += f"hadb_release='{VERSION}'" in target.read_text()
-    assert versioned == 6
+    assert versioned == 7

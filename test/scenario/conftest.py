@@ -12,7 +12,7 @@ import pytest
 # A lab of its own: `make test` leaves the one that `make demo` shows alone.
 os.environ.setdefault("HADB_LAB", "scenario")
 
-from scenario import results  # noqa: E402 - the lab's name must be known before the lab is looked for
+from scenario import results, sites  # noqa: E402 - the lab's name must be known before the lab is looked for
 from scenario.faults import fault_cases  # noqa: E402 - the lab's name must be known before the lab is looked for
 from scenario.faults.scenarios import EVERYTHING  # noqa: E402
 from scenario.formula import released  # noqa: E402
@@ -39,7 +39,7 @@ def formula(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 @pytest.fixture(scope="session")
 def session() -> Iterator[Session]:
     """The lab, up; taken down at the end unless HADB_SCENARIO_KEEP=1."""
-    lab = Lab()
+    lab = sites.chosen_lab()
     # State events cost a tenth of a second a state. What looks for secrets looks at them too.
     yield up(lab, *([] if EVERYTHING else ["--no-state-events"]))
     down(lab)

@@ -75,6 +75,8 @@ class Scenario:
         What the pillar says besides, carried out before and taken back after, see ``settings.in_force``.
     eyes
         The network over which nodes are looked at and asked, when the fault is in the one that is there for it.
+    not_with
+        Pillar keys of features with which the fault has another outcome, and so another scenario.
     tier
         Its pytest marker, which says from which make target on it runs: ``smoke``, ``nightly`` or ``faults``.
     """
@@ -91,6 +93,7 @@ class Scenario:
     refused: tuple[str, ...] = ()
     pillar: pillars.More = field(default_factory=dict)
     eyes: str = ""
+    not_with: tuple[str, ...] = ()
     tier: str = "faults"
 
     @property

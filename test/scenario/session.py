@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scenario import sites
 from scenario.at_once import of_each
 from scenario.formula.salt_result import failed, orchestration
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document, keep
@@ -25,6 +26,8 @@ def up(lab: Lab, *words: str) -> Session:
     if not keep():
         lab.verb("down")
     chosen = ["--distro", os.environ.get("DISTRO", "debian13"), "--salt", os.environ.get("SALT", "3008.3")]
+    if lab.topology:
+        chosen += [f"--topology={lab.topology}", f"--pillar={lab.file}"]
     lab.verb("up", *chosen, *words, timeout=UP_SECONDS)
     return Session(lab)
 
@@ -55,6 +58,7 @@ class Session:
         if self._has_converged:
             self.state = "unknown" if faults(lab) else CONVERGED
         else:
+            sites.chosen().prepared(lab)
             self.lab.verb("snapshot", BLANK)
             self.state = BLANK
 
@@ -75,6 +79,7 @@ class Session:
             lab = self.blank()
             self.touched()
             build(lab)
+            sites.chosen().finished(lab)
             self.settled()
             self.snapshot()
         wait_whole(self.lab)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
@@ -15,9 +16,10 @@ from typing import Any
 from pages import filled
 
 from hadblab import bmc, topology_file
-from scenario.faults import faults_checks, faults_quorum, faults_secured, faults_ubuntu
+from scenario import file_server
+from scenario.faults import faults_checks, faults_quorum, faults_sbd, faults_secured, faults_ubuntu
 from scenario.formula import pillars
-from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR, Lab
+from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR, Lab, keep
 from scenario.results import BUILD
 from scenario.scenario import Scenario
 
@@ -29,6 +31,7 @@ NODES = ("db1", "db2")
 # The verbs whose time says how work grows with a site: the second run, and two that only look.
 TIMED = ("hadb.deploy", "hadb.status", "hadb.verify")
 _FIRST, _SECOND = 1, 2
+_SBD_SERIAL = "3".ljust(32, "0")
 _LUNS, _PATHS, _SMALL_MIB, _THIN_MIB = 32, 8, 256, 10 << 20
 
 
@@ -50,8 +53,8 @@ class Site:
         What it goes through after the power cut and the frozen node.
     environment
         Salt's, in which the master has formula and pillar.
-    prepared, checked
-        What is done to its blank nodes, and what has to hold at the end.
+    prepared, finished, checked
+        What is done to its blank nodes, what is done after its build, and what has to hold at the end.
     """
 
     name: str
@@ -65,6 +68,7 @@ class Site:
     more: tuple[Scenario, ...] = ()
     environment: str = "base"
     prepared: Callable[[Lab], None] = lambda _lab: None
+    finished: Callable[[Lab], None] = lambda _lab: None
     checked: Callable[[Lab], None] = lambda _lab: None
 
 
@@ -90,8 +94,17 @@ def _speak_redfish(doc: dict[str, Any]) -> None:
     doc["bmc"]["speaks"] = "redfish"
 
 
-def _add_witness(doc: dict[str, Any]) -> None:
+def _add_witness_and_redfish(doc: dict[str, Any]) -> None:
     _speak_redfish(doc)
+    _add_witness(doc)
+
+
+def _add_everything(doc: dict[str, Any]) -> None:
+    _add_witness(doc)
+    doc["luns"].append({"name": "sbd", "size_mib": 16, "serial": _SBD_SERIAL})
+
+
+def _add_witness(doc: dict[str, Any]) -> None:
     cards = (("mgmt", faults_quorum.ADDRESS), ("san1", "10.30.1.30"), ("san2", "10.30.2.30"))
     interfaces = [{"network": network, "address": address} for network, address in cards]
     doc["nodes"][faults_quorum.WITNESS] = {
@@ -205,11 +218,18 @@ SITES = (
         "hadb:database:accounts:glance:tls": True, "hadb:database:accounts:glance:plugin": "ed25519",
         "hadb:database:datadir": "/var/lib/mysql", "hadb:storage:filesystem": {"type": "xfs", "mount_point": "/var/lib/mysql"},
     }, more=faults_secured.SCENARIOS, environment="prod"),
-    Site("witness", "a quorum device, and `fence_hadb` over Redfish", _add_witness, {
+    Site("witness", "a quorum device, and `fence_hadb` over Redfish", _add_witness_and_redfish, {
         faults_quorum.KEY: {"address": faults_quorum.ADDRESS, "minion": faults_quorum.WITNESS},
         "hadb:fencing": {"protocol": "redfish"},
         **_of_nodes("bmc:system", lambda _, node: f"/redfish/v1/Systems/{bmc.machine(node)}"),
     }, more=faults_quorum.SCENARIOS),
+    Site("everything", "SBD, a quorum device, TLS, backups, an off-site copy and a bond", _add_everything, {
+        **_BOND,
+        faults_sbd.KEY: {"wwid": f"36001405{_SBD_SERIAL[:25]}", "watchdog": "softdog"},
+        faults_quorum.KEY: {"address": faults_quorum.ADDRESS, "minion": faults_quorum.WITNESS},
+        faults_secured.KEY: faults_secured.TLS,
+        "hadb:backup": {"directory": "/backup", "offsite": {**file_server.OFFSITE, "ssh_key": file_server.KEY}},
+    }, more=faults_sbd.SCENARIOS, prepared=file_server.prepare, finished=file_server.fill),
     Site("debian12", "Debian 12 with Salt 3006.24", distro="debian12", salt="3006.24"),
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {
         "hadb:database:flavour": "mysql", "hadb:backup:directory": "/backup",
@@ -230,6 +250,26 @@ def described(site: Site, folder: Path) -> tuple[Path, Path]:
     topology.write_text(json.dumps(doc, indent=1), encoding="utf-8")
     pillar.write_text(pillars.text(site.pillar, PILLAR.read_text(encoding="utf-8")), encoding="utf-8")
     return topology, pillar
+
+
+def chosen() -> Site:
+    """Return the site that ``SITE`` names for the scenarios and for chaos; by default the lab's own."""
+    name, known = os.environ.get("SITE") or SITES[0].name, {site.name: site for site in SITES}
+    if name not in known:
+        raise SystemExit(f"SITE={name}: there is no such site; choose from {', '.join(known)}")
+    return known[name]
+
+
+def chosen_lab() -> Lab:
+    """Return the lab with the chosen site's pillar and topology."""
+    site = chosen()
+    if site is SITES[0]:
+        return Lab()
+    pillar = RESULTS / site.name / "pillar.sls"
+    # A kept cluster has the certificates of the pillar that built it.
+    if not (keep() and pillar.exists()):
+        described(site, pillar.parent)
+    return Lab(pillar, pillar.with_name("topology.json"))
 
 
 def write(played: Played, folder: Path = RESULTS) -> None:

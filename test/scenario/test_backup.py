@@ -11,7 +11,7 @@ import pytest
 from plain_server import Replica, blocks
 
 from hadblab import ssh
-from scenario.at_once import of_each
+from scenario import file_server
 from scenario.client.api_users import Users
 from scenario.client.writer import Writer
 from scenario.faults.faults import PIDS
@@ -28,11 +28,9 @@ pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
 
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
 _NOVA = ("nova", "nova_api", "nova_cell0")
-_EXPORT = "/srv/backup"
 _SECONDS = 150
-_SERVER = "10.20.0.20"
 # What the node sends to the file server goes nowhere.
-_HANG = f"ip neighbour replace {_SERVER} dev vec0 lladdr 02:00:00:00:00:00 nud permanent"
+_HANG = f"ip neighbour replace {file_server.ADDRESS} dev vec0 lladdr 02:00:00:00:00:00 nud permanent"
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +38,7 @@ def site(session: Session):
     """The cluster with backups on NFS, and a table with the rows 1 and 2."""
     lab = session.converged()
     session.touched()
-    _mount(lab)
+    file_server.mount(lab)
     with saying(lab, _PILLAR):
         _apply(lab)
         # The binlog begins with a start of the server.
@@ -97,7 +95,7 @@ def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(s
         assert "outage" in site.runner("switchover")
     finally:
         writer.stop()
-        site.ask(home, f"ip neighbour delete {_SERVER} dev vec0")
+        site.ask(home, f"ip neighbour delete {file_server.ADDRESS} dev vec0")
     assert [one for one in site.events(began) if one.get("source") == "bmc"] == []
     _wait_status(site, "the last backup failed")
     print(f"longest wait of the writer: {waited:.1f} s")
@@ -263,7 +261,7 @@ def test_the_pillar_and_the_restic_repository_give_the_database_back(
     repository = ssh.fetch(site.run, site.array, "tar", "-C", "/home/vault", "-c", "restic")
     blank = session.blank()
     session.touched()
-    _mount(blank)
+    file_server.mount(blank)
     pillar = _with_vault(blank, key)
     ssh.send(blank.run, blank.array, repository, "tar", "-C", "/home/vault", "-x")
     with saying(blank, pillar):
@@ -275,32 +273,9 @@ def test_the_pillar_and_the_restic_repository_give_the_database_back(
 
 def _with_vault(lab: Lab, key: Path) -> dict:
     """Give the array an SFTP account, and return a pillar that has its repository."""
-    public = key.with_suffix(".pub").read_text().strip()
-    account = f"useradd -m -p '*' vault; mkdir -p ~vault/.ssh; echo '{public}' >~vault/.ssh/authorized_keys"
-    offsite = {
-        "repository": f"sftp:vault@{_SERVER}:/home/vault/restic",
-        "password": "what-encrypts-it",
-        "ssh_key": key.read_text(),
-        "ssh_host_key": lab.ask(
-            lab.array, f"{account}; cat /etc/ssh/ssh_host_ed25519_key.pub"
-        ).stdout.strip(),
-    }
+    host_key = file_server.add_account(lab, key.with_suffix(".pub").read_text())
+    offsite = {**file_server.OFFSITE, "ssh_key": key.read_text(), "ssh_host_key": host_key}
     return {"hadb:backup": {**_PILLAR["hadb:backup"], "offsite": offsite}}
-
-
-def _mount(lab: Lab) -> None:
-    export = f"rm -rf {_EXPORT}/*; mkdir -p {_EXPORT}; echo '{_EXPORT} 10.20.0.0/24(rw,no_root_squash,no_subtree_check)' >/etc/exports"
-    lab.ask(lab.array, f"{export}; systemctl start nfs-server && exportfs -r", timeout=_SECONDS)
-    line = f"{_SERVER}:{_EXPORT} /backup nfs4 hard,nofail 0 0"
-
-    def mount(node: str) -> None:
-        lab.ask(node, "apt-get -qq update && apt-get -qq install nfs-common", timeout=_SECONDS)
-        lab.ask(
-            node,
-            f"mountpoint -q /backup || {{ mkdir -p /backup; echo '{line}' >>/etc/fstab; mount /backup; sync; }}",
-        )
-
-    of_each(lab.nodes, mount)
 
 
 def _apply(lab: Lab) -> None:

@@ -13,7 +13,7 @@ from scenario.formula.bus import Bus
 from scenario.formula.interrupt import Run, interrupt_phases
 from scenario.formula.predictions import Prediction
 from scenario.formula.salt_result import changed, failed, minions
-from scenario.lab import Lab, document
+from scenario.lab import Lab, document, in_a_login
 from scenario.marks import needs_blank
 from scenario.session import Session
 
@@ -120,6 +120,15 @@ def test_the_kernel_gives_pacemaker_more_processor_time_than_the_monitoring(conv
     files = " ".join(f"/sys/fs/cgroup/system.slice/{unit}.service/cpu.weight" for unit in ("pacemaker", "salt-minion"))
     for node in converged.nodes:
         assert converged.ask(node, f"cat {files}").stdout.split() == ["400", "100"], node
+        assert converged.ask(node, in_a_login("cat /sys/fs/cgroup/user.slice/cpu.weight")).stdout == "20\n", node
+
+
+@pytest.mark.smoke
+def test_the_sessions_have_the_timers_that_open_iscsi_comes_with(converged: Lab) -> None:
+    for node in converged.nodes:
+        timers = converged.ask(node, "cat /sys/class/iscsi_connection/*/recv_tmo /sys/class/iscsi_connection/*/ping_tmo")
+        shipped = converged.ask(node, "sed -n 's/^node.*noop_out_.* = //p' /etc/iscsi/iscsid.conf")
+        assert set(timers.stdout.split()) == set(shipped.stdout.split()) == {"5"}, node
 
 
 def _fingerprint(lab: Lab) -> dict[str, object]:

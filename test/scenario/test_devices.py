@@ -15,7 +15,7 @@ import pytest
 from hadblab import bmc, redfish_bmc
 from hadblab.addresses import bridge
 from hadblab.up import running
-from scenario.faults.faults import DEVICES
+from scenario.faults.faults import DEVICES, cut_both_cables
 from scenario.faults.faults_fencing import SECOND_LEVEL, bmc_is_back, lose_both
 from scenario.lab import Lab
 from scenario.scenario import Scenario, play
@@ -62,6 +62,25 @@ def test_the_second_device_fences_where_the_bmc_is_silent(
         f"second device, {act.__name__.replace('_', ' ')}", act, fenced=("active",), fencing_fails=("active",),
         budget=SECOND_LEVEL, explained=DEVICES, pillar=_PILLAR, cases=("F7",),
     )  # fmt: skip
+    with _chassis(converged, tmp_path):
+        result = play(converged, fault)
+    assert not result.findings, "\n".join(result.findings)
+    session.settled()
+
+
+def split_without_bmcs(stage: Stage) -> None:
+    """Both cables are cut and no BMC answers, while the second node by name is active: it fences the first one."""
+    stage.lab.verb("cut", "bmc")
+    cut_both_cables(stage)
+    stage.lab.verb("heal", "bmc")
+
+
+def test_the_active_node_wins_by_the_second_device(converged: Lab, session: Session, tmp_path: Path) -> None:
+    session.touched()
+    if converged.status("db1").home("db-server") == "db1":
+        converged.runner("switchover")
+    fault = Scenario("second device, split", split_without_bmcs, fenced=("passive",), fencing_fails=("passive",),
+                     explained=DEVICES, pillar=_PILLAR, cases=("F5",))  # fmt: skip
     with _chassis(converged, tmp_path):
         result = play(converged, fault)
     assert not result.findings, "\n".join(result.findings)

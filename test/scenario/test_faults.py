@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from scenario import causes
+from scenario import causes, sites
 from scenario.faults import scenarios
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
@@ -16,15 +16,18 @@ from scenario.scenario import Scenario, play
 from scenario.session import Session
 
 pytestmark = pytest.mark.position(40)
+_SCENARIOS = (*scenarios.ALL, *sites.chosen().more)
 
 
 @pytest.mark.parametrize(
     "scenario",
-    [pytest.param(one, id=one.name.replace(" ", "-"), marks=getattr(pytest.mark, one.tier)) for one in scenarios.ALL],
+    [pytest.param(one, id=one.name.replace(" ", "-"), marks=getattr(pytest.mark, one.tier)) for one in _SCENARIOS],
 )
 def test_invariants_hold(
     scenario: Scenario, converged: Lab, session: Session, record: Callable[[Result], None]
 ) -> None:
+    if features := sites.chosen().pillar.keys() & set(scenario.not_with):
+        pytest.skip(f"the fault has another outcome with {', '.join(sorted(features))}")
     # Until the verdict is known: whatever ends this test, the next one starts from the snapshot.
     session.touched()
     ask = partial(causes.ask, converged, scenario.name) if scenarios.EVERYTHING else None

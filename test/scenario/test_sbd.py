@@ -7,39 +7,24 @@ it cannot show a frozen kernel being reset.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 
 import pytest
 
-from scenario.faults.faults import CALM, DEVICES
-from scenario.faults.faults_fencing import lose_both
+from scenario.faults import faults_sbd
+from scenario.faults.faults import CALM, SEEN_SECONDS
 from scenario.faults.faults_patience import pause_array
+from scenario.faults.faults_sbd import KEY, SPARE, WITH_SBD, deploy, write_new_header
 from scenario.formula import pillars
 from scenario.lab import Lab
 from scenario.results import Result
-from scenario.scenario import CUT_OFF, FAILOVER, Scenario, play
+from scenario.scenario import FAILOVER, Scenario, play
 from scenario.session import Session
-from scenario.stage import Stage, wait_whole
+from scenario.stage import Stage, wait_paths, wait_whole
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(65)]
 
-KEY = "hadb:fencing:sbd"
-SPARE = "360014052000000000000000000000000"
-WITH_SBD = {KEY: {"wwid": SPARE, "watchdog": "softdog"}}
-_EVERY_DEVICE = (*DEVICES, *(f"{name}-sbd" for name in DEVICES))
 _HARMLESS = "/etc/modprobe.d/harmless-softdog.conf"
-_BOTH = ("active", "passive")
-
-
-def _deploy(stage: Stage, more: pillars.More) -> None:
-    """Carry a pillar out twice: the second run has nothing to do, and the server is never restarted."""
-    lab, server = stage.lab, stage.server(stage.active)
-    pillars.send(lab, more)
-    done = lab.runner("deploy")
-    assert done["result"] == "ok", done
-    again = lab.runner("deploy")
-    assert (again["result"], again["changed"]) == ("ok", []), again
-    assert stage.server(stage.active) == server
-    assert [bool(stage.pid(node, "sbd")) for node in lab.nodes] == [bool(more)] * 2
 
 
 def add(stage: Stage) -> None:
@@ -54,30 +39,22 @@ def add(stage: Stage) -> None:
     # The check has given the minions a pillar with SBD. The run is to meet one without.
     pillars.send(lab, {})
     assert "sbd" not in lab.runner("verify")
-    _deploy(stage, WITH_SBD)
+    deploy(stage, WITH_SBD)
     proofs = lab.runner("verify")
     assert proofs["sbd"] == "proven" and "warnings" not in proofs, proofs
 
 
-def pull_the_plug(stage: Stage) -> None:
-    """Node and BMC lose their power together."""
-    lose_both(stage)
-
-
-def pull_the_other_plug(stage: Stage) -> None:
-    """The same on the other node: the poison pill of one of them is delayed."""
-    lose_both(stage)
-
-
-def split_without_bmcs(stage: Stage) -> None:
-    """Both cables are cut and no BMC answers: a poison pill resets one node, and the other one serves."""
-    lab, (first, second) = stage.lab, sorted(stage.lab.nodes)
-    for link in ("bmc", "hb1", "hb2"):
-        lab.verb("cut", link)
-    lab.wait_reboot(second)
-    stage.wait_fenced(second, FAILOVER)
-    stage.wait_home(first)
-    lab.verb("heal", "bmc")
+def shorten_timers(stage: Stage) -> None:
+    """The site takes the manual's short timers, and SBD gets a new header for them."""
+    lab = stage.lab
+    for node in lab.nodes:
+        lab.ask(node, f"set -e; {faults_sbd.documented('iscsiadm')}sync")
+        # A session takes its timers at the login. The manual has a rolling reboot for that; this is quicker.
+        for portal in ("10.30.1.20", "10.30.2.20"):
+            lab.ask(node, f"iscsiadm -m node -p {portal} --logout && iscsiadm -m node -p {portal} --login")
+            lab.ask(node, "udevadm settle")
+            wait_paths(lab, SEEN_SECONDS)
+    assert write_new_header(stage, {**WITH_SBD, "hadb:storage:multipath:fast_io_fail_tmo": 2}) == (11, 22)
 
 
 def stop_sbd(stage: Stage) -> None:
@@ -91,25 +68,33 @@ def stop_sbd(stage: Stage) -> None:
 
 def take_off(stage: Stage) -> None:
     """SBD leaves the pillar. Pacemaker can then be stopped, and nothing resets a node."""
-    _deploy(stage, {})
+    deploy(stage, {})
     assert "sbd" not in stage.lab.ask(stage.active, "cibadmin --query --scope resources").stdout
     stage.lab.ask(stage.passive, "systemctl restart corosync && systemctl start pacemaker", timeout=FAILOVER)
     stage.watch(2 * CALM)
     assert not stage.pid(stage.passive, "sbd")
 
 
+def _again(scenario: Scenario, how: str, **changed: float) -> Scenario:
+    return replace(scenario, name=f"{scenario.name}, {how}", **changed)
+
+
+# The database changes its node with the plug, so that the races are run for both names.
+_RACES = (faults_sbd.PASSIVE_ISOLATED, faults_sbd.SPLIT)
 SCENARIOS = (
     Scenario("sbd added", add),
-    Scenario("sbd, plug pulled", pull_the_plug, fenced=("active",), fencing_fails=("active",), budget=CUT_OFF,
-             explained=_EVERY_DEVICE, cases=("F7",)),
-    Scenario("sbd, other plug pulled", pull_the_other_plug, fenced=("active",), fencing_fails=("active",),
-             budget=CUT_OFF, explained=_EVERY_DEVICE, cases=("F7",)),
+    *_RACES,
+    faults_sbd.PLUG_PULLED,
+    *(_again(one, "other node") for one in _RACES),
+    faults_sbd.ACTIVE_ISOLATED,
+    faults_sbd.PATH_LOST_ALONE,
+    faults_sbd.PROTECTED,
     Scenario("sbd, array pauses for two minutes", pause_array, budget=160.0, cases=("S4",)),
-    # `refused`: no BMC has cut the power of the node that is fenced.
-    Scenario("sbd, split without bmcs", split_without_bmcs, perhaps=_BOTH, refused=_BOTH, fencing_fails=_BOTH,
-             budget=FAILOVER, explained=_EVERY_DEVICE, cases=("F5",)),
     Scenario("sbd stopped by hand", stop_sbd),
-)  # fmt: skip
+    Scenario("sbd, timers shortened", shorten_timers),
+    _again(faults_sbd.PLUG_PULLED, "short timers", budget=45.0),
+    _again(faults_sbd.PATH_LOST_ALONE, "short timers"),
+)
 
 
 @pytest.fixture(scope="module")
@@ -144,6 +129,8 @@ def test_the_drill_names_a_watchdog_that_does_not_fire(pair: Lab) -> None:
         pair.ask(node, f"echo 'options softdog soft_noboot=1' >{_HARMLESS} && sync")
     try:
         assert "so SBD cannot be trusted; it was fenced instead" in pair.runner("drill", "yes=True")["error"]
+        wait_whole(pair)
+        assert "has soft_noboot" in pair.runner("verify")["warnings"]
     finally:
         wait_whole(pair)
         for node in pair.nodes:

@@ -46,6 +46,7 @@ def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], co
             build(lab, site.build)
         else:
             _build_in(lab, site.environment)
+        site.finished(lab)
         if site.tables:
             _fill(lab, site.tables)
         results = []

@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from scenario.at_once import of_each
+from scenario.faults import faults_sbd
 from scenario.faults.faults_serving import update_concurrently
-from scenario.formula import released
+from scenario.formula import pillars, released
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.marks import needs_blank
@@ -54,6 +55,32 @@ def test_cluster_of_the_release_before_is_taken_over(
     result = play(blank, Scenario(f"upgrade from {release.name} and back{_ON}", act, budget=NO_OUTAGE))
     record(result)
     assert not result.findings, "\n" + "\n".join(result.findings)
+
+
+@needs_blank
+def test_the_sbd_of_1_1_is_made_safe(
+    blank: Lab, session: Session, record: Callable[[Result], None], tmp_path
+) -> None:
+    session.touched()
+    with released.in_place(released.unpack(tmp_path, "aa3cc832")):
+        # The lab pushes its own pillar with the first command.
+        blank.verb("salt-run", "test.arg")
+        pillars.send(blank, faults_sbd.WITH_SBD)
+        pillars.refresh(blank)
+        build(blank)
+    result = play(blank, Scenario(f"upgrade from aa3cc832 with sbd{_ON}", make_sbd_safe))
+    record(result)
+    assert not result.findings, "\n" + "\n".join(result.findings)
+
+
+def make_sbd_safe(stage: Stage) -> None:
+    """A cluster of 1.1.0 with SBD is upgraded, reports its header, and gets a new one as the manual says."""
+    running = _processes(stage.lab)
+    faults_sbd.deploy(stage, faults_sbd.WITH_SBD)
+    stage.wait_told("the watchdog timeout is 10 s, but a path failover of 15 s")
+    assert faults_sbd.write_new_header(stage, faults_sbd.WITH_SBD) == (20, 40)
+    stage.wait_told("OK: ")
+    assert _processes(stage.lab) == running, "something was restarted"
 
 
 def _upgrade_and_back(stage: Stage, release: Path) -> None:

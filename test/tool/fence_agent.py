@@ -56,6 +56,11 @@ class Agent:
         """Let Corosync answer with a captured map, of a node db1 that sees db2 or not."""
         self.program("corosync-cmapctl", f"#!/bin/sh\nexec cat {MAPS}/{name}.icmap\n")
 
+    def sees(self, *views: str) -> None:
+        """Let the look at the client network give these answers in turn, and the last one from then on."""
+        (self.bin / "python3.views").write_text("".join(f"{view}\n" for view in views))
+        self.program("python3", '#!/bin/sh\nhead -1 "$0.views"; sed -i \'1{$!d}\' "$0.views"\n')
+
     def switch(self, does: str) -> None:
         """Say what the BMC does when it is told to switch the power."""
         (self.home / "switch").write_text(_SWITCH + does + "\n")
@@ -88,6 +93,7 @@ class Agent:
             "PATH": f"{self.bin}:/usr/sbin:/usr/bin:/bin",
             "HADB_BMC_DIRECTORY": str(self.home / "passwords"),
             "HADB_LIB": str(ROOT / "hadb/files/agents"),
+            "HADB_CODE": str(self.home),
             "HADB_FENCED": str(self.home / "memory"),
         }
         return subprocess.run(

@@ -408,3 +408,25 @@ def test_pacemaker_reads_the_metadata(suite: str, tmp_path: Path) -> None:
     assert done["retcode"] == 0, done["stderr"]
     tree = ET.fromstring(done["stdout"])
     assert {a.get("name") for a in tree.iter("action")} >= {"on", "off", "reboot", "status", "monitor"}
+
+
+@pytest.mark.parametrize("mounted", [True, False])
+@pytest.mark.parametrize(("corosync", "view", "power"), [
+    (ALONE, "lost unknown", "on"), (ALONE, "unknown unknown", "off"), (TOGETHER, "lost unknown", "off"),
+])  # fmt: skip
+def test_a_node_without_its_network_leaves_a_lost_peer_alone(agent, mounted, corosync, view, power):
+    agent.corosync(corosync)
+    agent.sees(view)
+    done = agent.run("off", "/mnt" if mounted else "", head_start="7", database_mount="/mnt")
+    assert (agent.bmc.power, done.returncode) == (power, int(power == "on"))
+
+
+@pytest.mark.parametrize(("mounted", "views", "waits"), [
+    (True, ["ok unknown"], []), (False, ["ok unknown"], ["7"]), (True, ["lost unknown", "ok unknown"], ["5"]),
+])  # fmt: skip
+def test_a_bmc_that_fails_holds_the_next_level_back_for_the_node_that_is_to_lose(agent, mounted, views, waits):
+    agent.corosync(ALONE)
+    agent.sees(*views)
+    race = {"head_start": "7", "database_mount": "/mnt", "hold_next": "1"}
+    done = agent.run("off", "/mnt" if mounted else "", username="nobody", **race)
+    assert (done.returncode, agent.waits) == (1, waits)

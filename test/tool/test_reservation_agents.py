@@ -358,3 +358,13 @@ def test_its_metadata_names_what_it_takes(node: Node) -> None:
     root = ET.fromstring(node.run(["fence_hadb_reservation", "--action=metadata"], "", {}).stdout)
     assert {item.get("name") for item in root.iter("parameter")} == {"action", "vgname", "reservation_keys", "settle"}
     assert {"off", "reboot", "monitor", "status"} <= {item.get("name") for item in root.iter("action")}
+
+
+@pytest.mark.parametrize(("view", "holder"), [
+    ("ok serves", OTHER), ("lost silent", OTHER), ("ok answers", OWN), ("unknown unknown", OWN),
+])  # fmt: skip
+def test_the_luns_stay_with_a_lost_peer_that_serves_or_may_do_so(node, view, holder):
+    node.array({"peer sda": OTHER}, "peer sda")
+    node.program("python3", f"#!/bin/sh\necho {view}\n")
+    node.environment["HADB_CODE"] = str(node.home)
+    assert (node.fence("off")[0], node.reservation[1]) == (int(holder == OTHER), holder)

@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from types import ModuleType
 from typing import Any
 
-from hadb_core import notices
+from hadb_core import files, notices, resources, timeouts
 from hadb_core.checks import run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
-from hadb_core.effects import attributes, db_client, service_settings
+from hadb_core.effects import attributes, db_client, service_settings, transport
 from hadb_core.findings import Finding
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import services
@@ -55,6 +55,20 @@ def findings(
         outcome = run.attempt(function, rows, here)
         found += [*outcome.found, *([run.cannot_tell(rows, outcome.error)] if outcome.error else [])]
     return [table.returned(one) for one in table.concerning(is_active, dict.fromkeys(found))]
+
+
+def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str]]:
+    """Return the timeouts that a new cluster's paths would outlast. One that has its volume is only warned."""
+    storage, cib = document["storage"], files.read(resources.CIB_FILE)
+    if cib and resources.owns_volume(cib, storage["vg"], storage["filesystem"]["mount_point"]):
+        return []
+    seconds = transport.planned_failover(
+        run_all, [lun["wwid"] for lun in storage["luns"]], storage["multipath"]
+    )
+    found = timeouts.violated(
+        timeouts.OF_VOLUME, timeouts.of_pillar(document)._replace(path_failover=seconds)
+    )
+    return [{"found": one.found, "remedy": one.remedy} for one in found]
 
 
 def _probed(here: Node) -> list[Finding]:

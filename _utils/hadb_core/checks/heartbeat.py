@@ -19,10 +19,10 @@ VOTE_RETURNS = 5  # s
 
 def links(node: Node) -> Iterator[Finding]:
     """All links are connected. Both ends of a link see the same, so one node looks."""
-    stats = _cmap(node, "stats", "stats.knet.")
+    stats = cmap(node, "stats", "stats.knet.")
     # Corosync's other map has the names and addresses, and costs twice as much.
     is_any_down = any(key.endswith(".connected") and not value for key, value in stats.items())
-    if is_any_down and (settings := _cmap(node, "icmap")):
+    if is_any_down and (settings := cmap(node, "icmap")):
         membership = corosync_runtime.membership(settings, stats, quorate=True)
         yield from corosync_ready.links_down(membership, node.links, node.other)
 
@@ -30,7 +30,7 @@ def links(node: Node) -> Iterator[Finding]:
 def configuration(node: Node) -> Iterator[Finding]:
     """The running Corosync does what its file says. Once it does, it is asked again only after the file has changed."""
     text = files.read(notices.OF_COROSYNC)
-    if text and text != node.notes.corosync_conf and (settings := _cmap(node, "icmap")):
+    if text and text != node.notes.corosync_conf and (settings := cmap(node, "icmap")):
         changes = corosync_runtime.pending(settings, corosync_conf.parse(text))
         node.notes.corosync_conf = "" if changes else text
         yield from corosync_ready.restart_due(changes, node.other)
@@ -64,7 +64,7 @@ def missing_vote(run_all: RunAll) -> Finding | None:
     )
 
 
-def _cmap(node: Node, name: str, *prefix: str) -> corosync_runtime.Cmap:
+def cmap(node: Node, name: str, *prefix: str) -> corosync_runtime.Cmap:
     """Return one of Corosync's maps; nothing where it is stopped, which is another finding."""
     try:
         said = run(node.run_all, ["corosync-cmapctl", "-m", name, *prefix], timeout=_TIMEOUT).out

@@ -49,8 +49,10 @@ class Node:
         By VIP: the hosts that the pillar names.
     links
         The interface of each heartbeat link.
-    multipath, sbd
-        Whether hadb manages multipath, and whether the pillar has SBD.
+    multipath
+        Whether hadb manages multipath.
+    sbd, timers
+        SBD's LUN and watchdog, if any; the ``timeouts.Timers`` that the pillar decides.
     agents
         ``hadb`` or ``stock``.
     running_server
@@ -70,7 +72,8 @@ class Node:
     links: list[str] = field(default_factory=list)
     filesystem: str = "ext4"
     multipath: bool = True
-    sbd: bool = False
+    sbd: dict[str, Any] = field(default_factory=dict)
+    timers: dict[str, int] = field(default_factory=dict)
     agents: str = "hadb"
     name: str = field(default_factory=socket.gethostname)
     run_all: RunAll = field(default_factory=lambda: directly)

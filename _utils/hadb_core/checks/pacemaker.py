@@ -18,7 +18,7 @@ from hadb_core.findings import Finding, finding
 from hadb_core.pacemaker import cib_agents, cib_change, cib_merge, cib_plan
 from hadb_core.process import RunAll, run
 
-AGENTS, SBD_PID = Path("/usr/lib/ocf/resource.d/hadb"), Path("/run/sbd.pid")
+AGENTS = Path("/usr/lib/ocf/resource.d/hadb")
 _OWN = ("lvm", "filesystem", "address", "server")
 # Pacemaker saves the CIB within a second of a change.
 SAVE_LOOKS, SAVE_PAUSE = 6, 0.3
@@ -80,13 +80,6 @@ def saved_cib(node: Node) -> Iterator[Finding]:
         "Pacemaker does not save it any more",
         "free space in /var, then `kill -PIPE $(pidof pacemaker-based); cibadmin --bump` there",
     )
-
-
-def sbd(node: Node) -> Iterator[Finding]:
-    """sbd runs, where the pillar has SBD."""
-    if node.sbd and not Path("/proc", (files.read(SBD_PID) or "").strip() or "none").exists():
-        found = f"sbd does not run on {node.name}, so a poison pill would not reset that node"
-        yield finding("sbd-stopped", found, "`salt-run hadb.deploy` starts it")
 
 
 def simulate(

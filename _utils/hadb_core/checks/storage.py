@@ -7,9 +7,9 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files, resources
+from hadb_core import files, resources, timeouts
 from hadb_core.checks.node import Node
-from hadb_core.effects import block, places
+from hadb_core.effects import block, places, transport
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.findings import Finding, finding
 from hadb_core.process import ANY_ANSWER, run
@@ -29,6 +29,12 @@ def paths(node: Node) -> Iterator[Finding]:
         yield from _of_paths(node, luns)
         raise
     yield from _of_paths(node, luns)
+
+
+def patience(node: Node) -> list[Finding]:
+    """Whatever waits for the volume outlasts a path failover."""
+    timers = timeouts.Timers(**node.timers, path_failover=transport.path_failover(node.run_all, node.luns))
+    return timeouts.violated(timeouts.OF_VOLUME, timers)
 
 
 def volume_group(node: Node) -> Iterator[Finding]:

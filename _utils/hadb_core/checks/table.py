@@ -9,7 +9,7 @@ import enum
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
-from hadb_core.checks import heartbeat, network, pacemaker, server, storage
+from hadb_core.checks import heartbeat, network, pacemaker, sbd, server, storage
 from hadb_core.checks.node import Node
 from hadb_core.findings import DOWN, ERROR, WARNING, Finding
 
@@ -105,7 +105,15 @@ CHECKS = (
     Check("filesystem-errors", WARNING, ACTIVE, 30, storage.filesystem),
     # The next fault would hurt more.
     Check("quorum-device", WARNING, ACTIVE, 5, heartbeat.quorum_device),
-    Check("sbd-stopped", WARNING, BOTH, 10, pacemaker.sbd),
+    Check("sbd-stopped", WARNING, BOTH, 10, sbd.daemon),
+    Check("sbd-lun", WARNING, BOTH, 60, sbd.lun),
+    Check("watchdog-unsafe", WARNING, BOTH, 300, sbd.safety),
+    Check("msgwait-below-watchdog", WARNING, BOTH, 300, sbd.safety),
+    Check("watchdog-below-path", WARNING, BOTH, 300, sbd.safety),
+    Check("watchdog-below-token", WARNING, BOTH, 300, sbd.safety),
+    Check("watchdog-below-sync", WARNING, BOTH, 300, sbd.safety),
+    Check("sync-below-vote", WARNING, BOTH, 300, sbd.safety),
+    Check("fencing-below-msgwait", WARNING, BOTH, 300, sbd.safety),
     Check("server-newer", WARNING, PASSIVE, 60, server.release),
     Check("file-differs", WARNING, BOTH, 10, server.shared_files),
     Check("path-lost", WARNING, BOTH, 30, storage.paths),
@@ -136,6 +144,9 @@ CHECKS = (
     Check("offsite-late", WARNING, ACTIVE, By.ARCHIVER),
     # A site may have chosen these, so they must not keep its status at WARNING.
     Check("single-path", WARNING, BOTH, By.VERIFY, storage.paths),
+    Check("delay-below-pill", WARNING, ACTIVE, By.VERIFY, sbd.safety),
+    Check("operation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
+    Check("reservation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("buffer-pool-small", WARNING, ACTIVE, By.VERIFY, server.buffer_pool),
     Check("one-fencing-level", WARNING, BOTH, By.VERIFY),
     Check("bmc-address", WARNING, BOTH, By.VERIFY),

@@ -47,7 +47,7 @@ def wanted(cluster_name: str, nodes: Mapping[str, Sequence[str]], settings: Mapp
         ``hadb:corosync`` of the pillar without the key: ``port`` (UDP port of link 0, each
         further link takes the next), ``token`` and ``consensus`` (ms),
         ``token_retransmits_before_loss_const``, ``crypto_cipher``, ``crypto_hash``; perhaps further ``settings``, and a
-        ``quorum_device`` with the database's ``mount_point`` added.
+        ``quorum_device`` with the site's ``mount_point`` and ``sbd`` added.
 
     Node ids follow the sorted names, so that both nodes write the same file. Several links are
     all used at once (``active``): knet needs up to ten seconds to give up a link that has just
@@ -91,7 +91,7 @@ def of_document(document: Mapping[str, Any]) -> Section:
     settings = dict(document["corosync"])
     if "quorum_device" in settings:
         mount_point = document["storage"]["filesystem"]["mount_point"]
-        settings["quorum_device"] = {**settings["quorum_device"], "mount_point": mount_point}
+        settings["quorum_device"] = {**settings["quorum_device"], "mount_point": mount_point, "sbd": document["fencing"].get("sbd")}
     links = 1 if document["heartbeat"]["mode"] == "bond" else None
     return wanted(document["cluster_name"], {name: node["links"][:links] for name, node in document["nodes"].items()}, settings)
 

@@ -6,21 +6,19 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core import timeouts
 from hadb_core.corosync.corosync_conf import Entry, Section
 from hadb_core.errors import Refused
 from hadb_core.plan import Plan, Step
 
 PORT = 5403
 WHERE = "hadb:corosync:quorum_device"
-# ms. The device takes a silent node for dead after 1.2 times this, and no failover begins before.
-# Its own default is 10 s.
-_TIMEOUT = 3000
 # A member's line of corosync-quorumtool: alive, casts its vote, name.
 _MEMBER = re.compile(r"^\s*(?:0x)?[0-9a-f]+\s+\d+\s+(NR|N?A,N?V,N?MW)\s+(\S+)", re.MULTILINE)
 
 
 def section(device: Mapping[str, Any] | None) -> Section:
-    """Return the section ``quorum``; ``device`` is the pillar's, with the database's ``mount_point``."""
+    """Return the section ``quorum``; ``device`` is the pillar's, with the site's ``mount_point`` and ``sbd``."""
     provider = Entry("provider", "corosync_votequorum")
     if not device:
         return Section("quorum", (provider, Entry("two_node", "1"), Entry("wait_for_all", "1")))
@@ -37,7 +35,9 @@ def section(device: Mapping[str, Any] | None) -> Section:
         "mode": "sync",
         "exec_database": f'/usr/bin/grep -qF " {device["mount_point"]} " /proc/mounts',
     }
-    own = _entries({"model": "net", "votes": 1, "timeout": device.get("timeout", _TIMEOUT)})
+    own = _entries({"model": "net", "votes": 1, "timeout": timeouts.device_timeout_ms(device)})
+    if device.get("sbd"):
+        own += _entries({"sync_timeout": 1000 * timeouts.sync_timeout(device, device["sbd"])})
     inner = Section(
         "device", (*own, Section("net", _entries(net)), Section("heuristics", _entries(heuristics)))
     )

@@ -3,29 +3,86 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
 from hadb_core import files
+from hadb_core.process import ANY_ANSWER, RunAll, run
+from hadb_core.storage.sbd import SOFTDOG_DEVICE
+
+ROOT = Path("/")
+_ALARM_ONLY = 0x400  # WDIOF_ALARMONLY
+_HPWDT_PRETIMEOUT = 9  # s; PRETIMEOUT_SEC
+_PLAIN = {
+    "software": False,
+    "nowayout": False,
+    "no_reset": "",
+    "pretimeout": 0,
+    "min_timeout": 0,
+    "max_timeout": 0,
+}
 
 
-def described(device: str, root: Path = Path("/")) -> dict[str, Any] | None:
-    """Return ``software``, ``nowayout``, and as ``holder`` who but sbd has it open; None where there is none."""
-    name = (root / device.lstrip("/")).resolve().name
-    if not (root / "dev" / name).exists():
-        return None
-    # /dev/watchdog is watchdog0, unless an old driver such as ipmi_watchdog has it; those are not in sysfs.
+def described(run_all: RunAll, device: str) -> dict[str, Any] | None:
+    """Return what the kernel says of a watchdog; None where there is none.
+
+    ``no_reset`` is why it may not reset the node, and ``holder`` the program other than sbd that has it open.
+    ``pretimeout``, ``min_timeout`` and ``max_timeout`` are seconds, and 0 where there is none.
+    """
+    name = (ROOT / device.lstrip("/")).resolve().name
+    if not (ROOT / "dev" / name).exists():
+        # sbd's unit loads softdog.
+        return {**_PLAIN, **_of_softdog(run_all), "holder": ""} if device == SOFTDOG_DEVICE else None
+    # /dev/watchdog is watchdog0. Where an old driver has taken that name, the kernel makes no watchdog0.
     names = ("watchdog0", "watchdog") if name in ("watchdog", "watchdog0") else (name,)
-    driver = root / "sys/class/watchdog" / names[0]
-    identity = files.read(driver / "identity")
-    # A kernel without CONFIG_WATCHDOG_SYSFS only tells that no hardware is behind it.
-    is_software = "Software" in identity if identity else driver.exists() and not (driver / "device").exists()
-    return {
-        "software": is_software,
-        "nowayout": (files.read(driver / "nowayout") or "").strip() == "1",
-        "holder": _holder(root / "proc", [f"/dev/{one}" for one in names]),
+    sysfs = ROOT / "sys/class/watchdog" / names[0]
+    known = _of_sysfs(run_all, sysfs) if sysfs.exists() else _of_old_driver()
+    return {**_PLAIN, **known, "holder": _holder(ROOT / "proc", [f"/dev/{one}" for one in names])}
+
+
+def _of_sysfs(run_all: RunAll, sysfs: Path) -> dict[str, Any]:
+    identity, driver = _value(sysfs / "identity"), (sysfs / "device/driver").resolve().name
+    known: dict[str, Any] = {
+        key: int(_value(sysfs / key) or 0) for key in ("pretimeout", "min_timeout", "max_timeout")
     }
+    known["nowayout"] = _value(sysfs / "nowayout") == "1"
+    # A kernel without CONFIG_WATCHDOG_SYSFS only tells which driver is behind it, and Linux 6.1 has no `options`.
+    if "Software" in identity or not (identity or (sysfs / "device").exists()):
+        known |= _of_softdog(run_all)
+    if driver == "hpwdt" and not identity:
+        known["pretimeout"] = _HPWDT_PRETIMEOUT
+    if (
+        int(_value(sysfs / "options") or "0", 0) & _ALARM_ONLY
+        or identity == "iamt_wdt"
+        or driver == "mei_wdt"
+    ):
+        known["no_reset"] = f"({identity or driver}) only raises an alarm"
+    return known
+
+
+def _of_softdog(run_all: RunAll) -> dict[str, Any]:
+    # Its parameters are not in sysfs. The last value counts.
+    loading = run(run_all, ["modprobe", "--show-depends", "softdog"], answers=ANY_ANSWER).out
+    is_harmless = re.findall(r"soft[_-]noboot=(\d+)", loading)[-1:] not in ([], ["0"])
+    return {"software": True, "no_reset": "(softdog) has soft_noboot" if is_harmless else ""}
+
+
+def _of_old_driver() -> dict[str, Any]:
+    options = ROOT / "sys/module/ipmi_watchdog/parameters"
+    if not options.exists():
+        return {"no_reset": "has a driver that does not say what it does"}
+    interrupts = _value(options / "preaction") != "pre_none"
+    return {
+        "nowayout": _value(options / "nowayout") in ("Y", "1"),
+        "pretimeout": int(_value(options / "pretimeout") or 0) if interrupts else 0,
+        "no_reset": "(ipmi_watchdog) has action=none" if _value(options / "action") == "none" else "",
+    }
+
+
+def _value(path: Path) -> str:
+    return (files.read(path) or "").strip()
 
 
 def _holder(proc: Path, devices: Collection[str]) -> str:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
+from hadb_core.checks import sbd
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
 from hadb_core.monitor import reach
@@ -48,7 +49,7 @@ class FenceTest:
         node = self._node
         while True:
             if node.failover_after and node.peer.storage == reach.LOST and not node.has_volume():
-                with contextlib.suppress(HadbError):
+                with contextlib.suppress(HadbError, OSError):
                     self._proven_at = node.now if self._can_fence() else -math.inf
                 time.sleep(_TEST_INTERVAL - 1)
             time.sleep(1)
@@ -63,6 +64,9 @@ class FenceTest:
     def _answers(self, device: str, state: Mapping[str, Any]) -> bool:
         resource = state["resources"].get(device)
         if not resource or not resource["active"] or resource["failed"]:
+            return False
+        # The device's own monitor only reads.
+        if device == f"fence-{self._node.other}-sbd" and any(sbd.lun(self._node)):
             return False
         # The fencer tries a device only on the node where it is started.
         if resource["node"] != self._node.name:

@@ -88,6 +88,12 @@ class Segment:
                 "remove the address from that host",
             )
 
+    def known_hosts(self, on_nic: list[str]) -> tuple[list[str], list[str]]:
+        """Return the witnesses, and the other neighbours, without asking any."""
+        self._survey(on_nic)
+        witnesses = self.witnesses or self._of_peer()
+        return witnesses, [host for host in self._candidates if host not in witnesses]
+
     def run(self) -> None:
         """Work for ever."""
         while True:

@@ -373,8 +373,7 @@ def _reserved(document: Document, facts: Facts) -> Iterator[Finding]:
 
 def _sbd(document: Document, facts: Facts) -> Iterator[Finding]:
     if wanted := sbd.wanted(document):
-        for node, known in facts.items():
-            yield from sbd_plan.obstacles(node, wanted, known["sbd"]) if "sbd" in known else ()
+        yield from sbd_plan.refusals(wanted, {node: known["sbd"] for node, known in facts.items() if "sbd" in known})
 
 
 def _configuration(document: Document, facts: Facts) -> Iterator[Finding]:

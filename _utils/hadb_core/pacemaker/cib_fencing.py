@@ -1,4 +1,4 @@
-"""The fencing devices of the CIB, and what the chosen fence agent means for Pacemaker's time limits."""
+"""The fencing devices of the CIB, and their levels."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core import timeouts
 from hadb_core.findings import Finding
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pacemaker.cib_primitive import primitive, text
@@ -13,19 +14,8 @@ from hadb_core.storage import reservation, sbd
 
 # The wrapper that adds the BMC's password from a 0600 file; hadb.fencing installs it.
 IPMITOOL = "/usr/lib/hadb/ipmitool"
-# Seconds for one power command where the pillar does not say. The agents of others share them with all their questions and waits.
-_TIMEOUT, _TIMEOUT_OF_OTHERS = 20, 60
-# Seconds after which fence_hadb gives up a session with a BMC; asking for the power is one, and a patient second one.
-_SESSION = 15 + 30
 RESERVATIONS = "fence-reservations"
 """The device of the second fencing level, for all nodes."""
-# Seconds for fence_hadb_reservation's commands, some of which may meet a path that has just died.
-_COMMANDS = 60
-# Seconds for a monitor: a slow machine is not a failed one (decision 0022), and nobody waits for it.
-_PATIENCE = 60
-# Seconds by which one node's poison pill is later, so that two nodes that have lost each other do not reset each other.
-# sbd reads its mailbox every second.
-_PILL_DELAY = 3
 
 
 def properties(document: Mapping[str, Any]) -> dict[str, str]:
@@ -33,7 +23,7 @@ def properties(document: Mapping[str, Any]) -> dict[str, str]:
     fencing = document["fencing"]
     return {
         "stonith-enabled": "true",
-        "stonith-timeout": f"{_limits(fencing)['reboot']}s",
+        "stonith-timeout": f"{timeouts.power_limits(fencing)['reboot']}s",
         # fence_hadb itself gives the head start, and only to a rival that is alive (decision 0061).
         "priority-fencing-delay": f"{0 if gives_head_start(document) else fencing['delay']}s",
     }
@@ -53,28 +43,21 @@ def _bmc(document: Mapping[str, Any], node: str) -> ET.Element:
         "username": bmc["username"],
         **(_redfish(bmc) if fencing["agent"] == "fence_redfish" else _ipmi(fencing)),
         **({"system": bmc["system"]} if _ours(fencing) and fencing.get("protocol") == "redfish" else {}),
-        **(_head_start(document, node) if _ours(fencing) else {}),
-        **(_before_sbd(fencing) if fencing.get("sbd") else {}),
+        **(_own_parameters(document, node) if _ours(fencing) else {}),
+        **(_one_try(fencing) if len(cib_devices.names(document, node)) > 1 else {}),
     }
     return _device(document, node, f"fence-{node}", fencing["agent"], params)
 
 
-def _before_sbd(fencing: Mapping[str, Any]) -> dict[str, str]:
-    """Return what keeps a BMC without power from holding up SBD: one try, also while its monitor waits for it."""
+def _one_try(fencing: Mapping[str, Any]) -> dict[str, str]:
+    """Return what keeps a BMC without power from holding up the next device: one try, also while its monitor waits for it."""
     once = {"pcmk_reboot_retries": "1", "pcmk_off_retries": "1", "pcmk_action_limit": "2"}
     return {**once, "fail_fast": "1"} if _ours(fencing) else once
 
 
 def _other(document: Mapping[str, Any], node: str, name: str) -> ET.Element:
-    """Return a device beside the BMC.
-
-    Where it comes second, nobody gives the node with the database a head start. So that two nodes that have lost each other and
-    both BMCs do not switch each other off, the first one is switched off later.
-    """
+    """Return a device beside the BMC."""
     params = cib_devices.parameters(document, node, name)
-    if gives_head_start(document) and node == min(document["nodes"]):
-        # A bare time does the same, but is an error in Pacemaker's log each time.
-        params["pcmk_delay_base"] = f"{node}:{document['fencing']['delay']}s"
     agent = cib_devices.others(document, node)[name]["agent"]
     return _device(document, node, f"fence-{node}-{name}", agent, params)
 
@@ -84,20 +67,14 @@ def _sbd(document: Mapping[str, Any], node: str) -> list[ET.Element]:
     wanted = sbd.wanted(document)
     if wanted is None:
         return []
-    limit = wanted.longest_msgwait + _PILL_DELAY + 10
-    # The monitor hangs with an array that pauses. Pacemaker tries it again, where most of its time is left.
-    monitor = limit + 2 * document["storage"]["max_pause"]
-    limits = {"reboot": limit, "off": limit, "monitor": monitor}
-    params = {"devices": wanted.device, "power_timeout": text(monitor)}
-    if gives_head_start(document) and node == min(document["nodes"]):
-        params["pcmk_delay_base"] = f"{node}:{_PILL_DELAY}s"
-    return [_device(document, node, name, "fence_sbd", params, limits) for name in cib_devices.of_sbd(document, node)]
+    params, limits = {"devices": wanted.device, **_race(document, node)}, timeouts.pill_limits(document)
+    return [_device(document, node, name, sbd.AGENT, params, limits) for name in cib_devices.of_sbd(document, node)]
 
 
 def _device(
     document: Mapping[str, Any], node: str, name: str, agent: str, params: Mapping[str, str], limits: Mapping[str, int] | None = None
 ) -> ET.Element:
-    fencing, limits = document["fencing"], limits or _limits({**document["fencing"], "agent": agent})
+    fencing, limits = document["fencing"], limits or timeouts.power_limits({**document["fencing"], "agent": agent})
     every = {
         **params,
         "pcmk_host_list": node,
@@ -136,19 +113,19 @@ def reservation_devices(document: Mapping[str, Any]) -> list[ET.Element]:
     """Return the device of the second fencing level, or nothing. It runs anywhere: the array is everybody's."""
     if not reservation.wanted(document):
         return []
-    off, bounded = f"{_COMMANDS + reservation.settle(document)}s", {"timeout": _PATIENCE}
+    off, bounded = f"{timeouts.reservation_limit(document)}s", {"timeout": timeouts.MONITOR}
     params = {
         "vgname": document["storage"]["vg"],
         "reservation_keys": reservation.pairs(document),
-        "settle": text(reservation.settle(document)),
+        "settle": text(timeouts.reservation_settle(document)),
         "pcmk_host_list": " ".join(sorted(document["nodes"])),
         "pcmk_host_check": "static-list",
         # A node that nobody switched off is not switched on.
         "pcmk_reboot_action": "off",
         "pcmk_reboot_timeout": off,
         "pcmk_off_timeout": off,
-        "pcmk_monitor_timeout": f"{_PATIENCE}s",
-        "pcmk_status_timeout": f"{_PATIENCE}s",
+        "pcmk_monitor_timeout": f"{timeouts.MONITOR}s",
+        "pcmk_status_timeout": f"{timeouts.MONITOR}s",
     }
     operations = {"start": bounded, "stop": bounded, "monitor": {"interval": document["fencing"]["monitor_interval"], **bounded}}
     return [primitive(RESERVATIONS, ("stonith", "", "fence_hadb_reservation"), params, operations)]
@@ -190,30 +167,23 @@ def gives_head_start(document: Mapping[str, Any]) -> bool:
     return _ours(document["fencing"]) and all("bmc" in node for node in document.get("nodes", {}).values())
 
 
-def _head_start(document: Mapping[str, Any], node: str) -> dict[str, str]:
+def _own_parameters(document: Mapping[str, Any], node: str) -> dict[str, str]:
+    """Return the parameters that only fence_hadb has."""
+    return {
+        **_race(document, node),
+        "power_timeout": text(timeouts.power_command(document["fencing"])),
+        "preload": document["database"]["binary"],
+        **({"hold_next": "1"} if cib_devices.others(document, node) else {}),
+    }
+
+
+def _race(document: Mapping[str, Any], node: str) -> dict[str, str]:
+    """Return the parameters by which hadb's agents let the active node win a fence race."""
     # Where neither node has the database, as in a switchover, the first one is switched off later.
     tie = {"tie_break": text(document["fencing"]["delay"])} if node == min(document["nodes"]) else {}
     return {
         **tie,
-        "power_timeout": text(_timeout(document["fencing"])),
         "head_start": text(document["fencing"]["delay"]),
         "database_mount": document["storage"]["filesystem"]["mount_point"],
-        "preload": document["database"]["binary"],
         "target_address": document["nodes"][node]["address"],
     }
-
-
-def _timeout(fencing: Mapping[str, Any]) -> int:
-    return int(fencing.get("timeout", _TIMEOUT if _ours(fencing) else _TIMEOUT_OF_OTHERS))
-
-
-def _limits(fencing: Mapping[str, Any]) -> dict[str, int]:
-    """Return Pacemaker's time limits by action, s."""
-    command = _timeout(fencing)
-    if not _ours(fencing):
-        # Its reboot is an off and an on, each waited for.
-        reboot = command * (2 if fencing["action"] == "reboot" else 1)
-        return {"reboot": reboot, "off": command, "monitor": command}
-    # The question, head start and tie-break, the command; its reboot ends at "off".
-    off = _SESSION + 2 * int(fencing["delay"]) + command
-    return {"reboot": off, "off": off, "monitor": max(command, _PATIENCE)}

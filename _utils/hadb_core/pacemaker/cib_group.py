@@ -10,6 +10,7 @@ import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core import timeouts
 from hadb_core.pacemaker.cib_primitive import Agent, nvset, primitive, text
 from hadb_core.resources import FILESYSTEM, GROUP, SERVER, VOLUME
 from hadb_core.storage import reservation
@@ -112,7 +113,7 @@ def _volume(document: Document) -> dict[str, str]:
     # Fencing proves these dead and nobody else (decision 0014).
     params = {"vgname": storage["vg"], "lvname": storage["lv"], "hosts": " ".join(sorted(document["nodes"]))}
     if reservation.wanted(document):
-        params |= {"reservation_keys": reservation.pairs(document), "reservation_patience": text(reservation.patience(document))}
+        params |= {"reservation_keys": reservation.pairs(document), "reservation_patience": text(timeouts.reservation_patience(document))}
     return params
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import copy
 import ipaddress
-import math
 import re
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core import timeouts
 from hadb_core.database import db_binlog, db_tls
 from hadb_core.pacemaker.cib_values import old_property_name
 from hadb_core.pillar import server_settings
@@ -21,18 +21,6 @@ _CURATED_AGENTS = "fence-agents-base"
 _AGENTS = {"xvm": "fence-virt"} | dict.fromkeys(
     ("idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilanplus"), "fence-agents-ipmilan"
 )
-# How many seconds a timeout grows by with each second of `max_pause`. ocf:hadb:filesystem waits for half of its own.
-_WITH_THE_PAUSE = {
-    ("lvm", "stop"): 1,
-    ("lvm", "monitor"): 1,
-    ("fs", "start"): 1,
-    ("fs", "stop"): 1,
-    ("fs", "monitor"): 2,
-    ("server", "stop"): 1,
-    ("server", "monitor"): 1,
-}
-# Polling intervals until multipathd has seen that a path is back.
-_RETURN = 2
 _LONGEST = 1500  # s, as in the schema
 # Since MariaDB 11.6 an update fails with error 1020 where another client has changed the row since it was read.
 _FOR_NOVA = {"loose-innodb-snapshot-isolation": "OFF"}
@@ -125,10 +113,10 @@ def _patience(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, An
     # The watcher of reservations has its patience from the start of the volume, and fencing by the array waits as long.
     usual = 0 if _mapping(given, "fencing").get("reservations") is True else storage["max_pause"]
     pause = _number(theirs, "max_pause", usual)
-    for (resource, action), factor in _WITH_THE_PAUSE.items():
+    for (resource, action), factor in timeouts.PER_SECOND_OF_PAUSE.items():
         policy["operations"][resource][action]["timeout"] += factor * (pause - storage["max_pause"])
     polling = _number(multipath, "polling_interval", 0) or storage["multipath"]["polling_interval"]
-    storage["multipath"]["no_path_retry"] = math.ceil(pause / polling) + _RETURN
+    storage["multipath"]["no_path_retry"] = timeouts.no_path_retry(pause, polling)
     storage["max_pause"] = pause
     if not pause or multipath.get("no_path_retry") is not None or monitor.get("timeout") is not None:
         storage["failover_after"] = 0

@@ -350,13 +350,13 @@ FENCING = record(
                     "/dev/watchdog",
                 ),
                 "timeout": time(
-                    "Watchdog timeout, s; fencing takes twice as long. Default: multipath's `fast_io_fail_tmo` plus "
-                    "`polling_interval`, at least 10.",
+                    "Watchdog timeout, s; fencing takes twice as long. Default: the shortest that is safe with the "
+                    "nodes' paths and watchdogs, such as 20 on iSCSI. A shorter one is refused.",
                     "s",
                     5,
                     300,
                 )
-                | {"example": 10},
+                | {"example": 35},
             },
             ("wwid",),
         )

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core import timeouts
 from hadb_core.pillar import interfaces
+from hadb_core.storage import sbd
 from hadb_core.storage.storage_plan import staying
 
 # Not the server's own settings: the services restart when theirs change.
@@ -41,13 +43,21 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
         "witnesses": {name: vip.get("witnesses", []) for name, vip in vips.items()},
         "links": [heartbeat["bond"]["name"]] if heartbeat["mode"] == "bond" else heartbeat["interfaces"],
         "ours": sorted(address for one in document["nodes"].values() for address in _addresses(one)),
-        "sbd": "sbd" in document["fencing"],
+        "sbd": _of_sbd(document),
+        "timers": {
+            name: seconds for name, seconds in timeouts.of_pillar(document)._asdict().items() if seconds
+        },
         "agents": document["pacemaker"]["agents"],
     }
 
 
 def _addresses(node: Mapping[str, Any]) -> list[str]:
     return [node["address"], *node["links"], *([node["bmc"]["address"]] if "bmc" in node else [])]
+
+
+def _of_sbd(document: Mapping[str, Any]) -> dict[str, Any]:
+    wanted = sbd.wanted(document)
+    return {key: getattr(wanted, key) for key in ("wwid", "watchdog", "allows_software")} if wanted else {}
 
 
 def _of_backups(document: Mapping[str, Any]) -> dict[str, Any]:

@@ -58,17 +58,6 @@ overrides {{
 """
 
 
-def error_bound(settings: Mapping[str, Any], transport: int) -> int:
-    """Return after how many seconds at most a node without any path sees I/O errors.
-
-    transport
-        Seconds until the transport notices a dead path; 10 with open-iscsi's defaults
-        (``noop_out_interval`` 5 + ``noop_out_timeout`` 5).
-    """
-    retry = int(settings["no_path_retry"]) * int(settings["polling_interval"])
-    return transport + int(settings["fast_io_fail_tmo"]) + int(settings["polling_interval"]) + retry
-
-
 def others(nodes: Mapping[str, Node], wwids: Collection[str]) -> dict[str, Node]:
     """Return the multipath maps of LUNs other than ``wwids``."""
     maps = {node.dm_uuid.removeprefix("mpath-"): node for node in nodes.values() if node.dm_uuid.startswith("mpath-")}

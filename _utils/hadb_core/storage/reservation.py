@@ -8,14 +8,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from hadb_core.errors import Unreadable
-from hadb_core.storage import multipath_config
 
 # "hadb" in ASCII: whoever reads the keys of a LUN sees whose they are.
 _PREFIX = 0x68616462
-# Seconds until open-iscsi notices a dead path by default; Fibre Channel is quicker.
-_TRANSPORT = 10
-# Seconds for the watcher's own look and the reset of the node, beside its patience.
-_RESET = 10
 _PERSISTS = re.compile(r"\(PTPL_C\): (?:0x)?([01])")
 TYPE = re.compile(r"Write Exclusive, registrants only", re.IGNORECASE)
 
@@ -50,19 +45,6 @@ def persists(said: str) -> bool:
 def pairs(document: Mapping[str, Any]) -> str:
     """Return the keys as the agents' parameter ``reservation_keys`` has them."""
     return " ".join(f"{node}={value}" for node, value in keys(document).items())
-
-
-def patience(document: Mapping[str, Any]) -> int:
-    """Return for how many seconds a node with the volume waits for the array's answer before it resets itself.
-
-    As long as its own I/O waits: an array that is away for less interrupts nothing.
-    """
-    return multipath_config.error_bound(document["storage"]["multipath"], _TRANSPORT)
-
-
-def settle(document: Mapping[str, Any]) -> int:
-    """Return after how many seconds a node whose registration was taken has reset itself, whatever it sees of the array."""
-    return patience(document) + _RESET
 
 
 def foreign(found: Iterable[str], document: Mapping[str, Any]) -> list[str]:

@@ -1,4 +1,4 @@
-"""SBD as the pillar wants it: its device, its timeouts, its configuration file, and the header of its LUN. Pure."""
+"""SBD as the pillar wants it: its device, its configuration file, and the header of its LUN. Pure."""
 
 from __future__ import annotations
 
@@ -8,17 +8,19 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from hadb_core import timeouts
+
 KEY = "hadb:fencing:sbd"
-AGENTS = ("fence_sbd", "external/sbd")
+AGENT = "fence_hadb_sbd"
+AGENTS = (AGENT, "fence_sbd", "external/sbd")
 CONFIG = "/etc/default/sbd"
 SOFTDOG = "softdog"
 # hadb's udev rule makes this link: softdog's own number depends on which other drivers load first.
-_SOFTDOG_DEVICE = "/dev/watchdog-softdog"
+SOFTDOG_DEVICE = "/dev/watchdog-softdog"
 _MAPS = "/dev/disk/by-id/dm-uuid-mpath-"
 _MANAGED = "# Managed by Salt (hadb); changes by hand are overwritten.\n"
 SWITCHED_OFF = f"{_MANAGED}# Without a device, sbd.service does not start.\n"
 _SETTING = re.compile(r"""^(\w+)=["']?([^"'\n]*)""", re.MULTILINE)
-_SHORTEST_TIMEOUT = 10  # s
 
 # struct sector_header_s: magic, version, slots, sector size, and the timeouts watchdog, allocate, loop and msgwait.
 _HEADER = struct.Struct(">8sBBxxIIIII")
@@ -33,17 +35,20 @@ class Wanted:
 
     watchdog
         The watchdog's device file.
-    timeout
-        Seconds after which the watchdog resets a node.
     allows_software
         The site has named softdog, or reservations keep a node that wakes from writing.
+    timeout
+        The watchdog timeout for a new header, in seconds; 0 where it follows from the nodes' timers.
+    timers
+        Those that the pillar decides.
     """
 
     wwid: str
     watchdog: str
-    timeout: int
     allows_software: bool
     nodes: tuple[str, ...]
+    timeout: int = 0
+    timers: timeouts.Timers = timeouts.Timers()
 
     @property
     def device(self) -> str:
@@ -51,19 +56,9 @@ class Wanted:
         return _MAPS + self.wwid
 
     @property
-    def msgwait(self) -> int:
-        """Seconds from a poison pill until its node counts as fenced; twice the timeout, as sbd(8) has it."""
-        return 2 * self.timeout
-
-    @property
-    def longest_msgwait(self) -> int:
-        """The longest ``msgwait`` of an existing header that Pacemaker's time limit leaves room for."""
-        return 2 * self.msgwait + 30
-
-    @property
     def loads_softdog(self) -> bool:
         """Whether the watchdog is the kernel's own."""
-        return self.watchdog == _SOFTDOG_DEVICE
+        return self.watchdog == SOFTDOG_DEVICE
 
 
 def wanted(document: Mapping[str, Any]) -> Wanted | None:
@@ -71,25 +66,22 @@ def wanted(document: Mapping[str, Any]) -> Wanted | None:
     given = document["fencing"].get("sbd")
     if not given:
         return None
-    multipath = document["storage"]["multipath"]
-    # A node that is alone has to outlive the loss of one path.
-    path_failover = multipath["fast_io_fail_tmo"] + multipath["polling_interval"]
     watchdog = given.get("watchdog", "/dev/watchdog")
     return Wanted(
         given["wwid"],
-        _SOFTDOG_DEVICE if watchdog == SOFTDOG else watchdog,
-        given.get("timeout", max(path_failover, _SHORTEST_TIMEOUT)),
+        SOFTDOG_DEVICE if watchdog == SOFTDOG else watchdog,
         watchdog == SOFTDOG or bool(document["fencing"].get("reservations")),
         tuple(sorted(document["nodes"])),
+        given.get("timeout", 0),
+        timeouts.of_pillar(document),
     )
 
 
 def config(sbd: Wanted) -> str:
-    """Return the text of :data:`CONFIG`."""
+    """Return the text of :data:`CONFIG`. sbd takes its timeouts from the header."""
     return f"""\
 {_MANAGED}SBD_DEVICE={sbd.device}
 SBD_WATCHDOG_DEV={sbd.watchdog}
-SBD_WATCHDOG_TIMEOUT={sbd.timeout}
 # A node that sees its peer outlives a pause of the array.
 SBD_PACEMAKER=yes
 SBD_STARTMODE=always
@@ -110,10 +102,15 @@ def configured_device(text: str) -> str:
     return str(dict(_SETTING.findall(text)).get("SBD_DEVICE", ""))
 
 
+def configured_watchdog(text: str) -> str:
+    """Return ``SBD_WATCHDOG_DEV`` of a configuration file, or its default."""
+    return str(dict(_SETTING.findall(text)).get("SBD_WATCHDOG_DEV", "/dev/watchdog"))
+
+
 def own_watchdog(text: str) -> str:
     """Return the watchdog of an SBD that the site has set up itself; ``""`` where there is none, or it is hadb's."""
     is_own = configured_device(text) and not text.startswith(_MANAGED)
-    return str(dict(_SETTING.findall(text)).get("SBD_WATCHDOG_DEV", "/dev/watchdog")) if is_own else ""
+    return configured_watchdog(text) if is_own else ""
 
 
 def configured_wwid(text: str) -> str:
@@ -142,3 +139,17 @@ def header(metadata: bytes) -> dict[str, Any] | None:
     slots = (metadata[start : start + 65] for start in starts)
     names = [slot[1:].partition(b"\0")[0].decode(errors="replace") for slot in slots if slot[:1].strip(b"\0")]
     return {"timeout": timeout, "msgwait": msgwait, "slots": names}
+
+
+def spare_sector(metadata: bytes) -> tuple[int, int] | None:
+    """Return offset and size of the last slot's mailbox, which two nodes never reach; None without an SBD header."""
+    if not header(metadata):
+        return None
+    _, _, count, sector, *_ = _HEADER.unpack_from(metadata)
+    return 2 * count * sector, sector
+
+
+def message(listed: str, node: str) -> str:
+    """Return what ``sbd list`` shows in a node's mailbox, such as ``clear``; ``""`` where it has no slot."""
+    found = re.search(rf"^\d+\t{re.escape(node)}\t(\w+)", listed, re.MULTILINE | re.IGNORECASE)
+    return found[1] if found else ""

@@ -5,20 +5,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
+from hadb_core import timeouts
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import Finding, report
 from hadb_core.plan import Plan, Step
 from hadb_core.storage.sbd import CONFIG, KEY, Wanted
+from hadb_core.timeouts import Timers
 
 Seen = Mapping[str, Any]
 
 CODE = "sbd"
-# sbd goes on trusting its last read for this long (timeout_io and timeout_loop), and then the watchdog's time begins.
-_LAST_READ = 5  # s
+_ANOTHER_WATCHDOG = f"name another one as {KEY}:watchdog; `ls /dev/watchdog*` lists them"
 _NAME_SOFTDOG = f"write `watchdog: softdog` under {KEY} (docs/howto/sbd.md says what that risks)"
+
+
+def refusals(sbd: Wanted, both: Mapping[str, Seen]) -> list[Finding]:
+    """Return all that stops a run. Unsafe timeouts that a cluster has already are left to the status."""
+    found = [one for node, seen in both.items() for one in obstacles(node, sbd, seen)]
+    is_new = both and all("lun" in seen and not (seen["wwid"] or seen["running"]) for seen in both.values())
+    return [*found, *(_of_timeouts(sbd, both) if is_new else ())]
 
 
 def obstacles(node: str, sbd: Wanted, seen: Seen) -> list[Finding]:
@@ -33,7 +41,9 @@ def obstacles(node: str, sbd: Wanted, seen: Seen) -> list[Finding]:
                 "give both nodes the master's hadb pillar in top.sls",
             )
         ]
-    found = (*_of_watchdog(sbd, seen["watchdog"]), *_of_lun(sbd, seen["lun"]), *_of_daemon(sbd, seen))
+    # The status reports an unsafe watchdog that is in use. A refusal would also stop the run that replaces it.
+    unsafe = () if seen["watchdog_in_use"] else of_watchdog(sbd, seen["watchdog"])
+    found = (*unsafe, *_of_lun(sbd, seen["lun"]), *_of_daemon(sbd, seen))
     return [Finding(node, CODE, "", what, remedy) for what, remedy in found]
 
 
@@ -47,6 +57,8 @@ def unproven(node: str, sbd: Wanted | None, seen: Seen) -> list[Finding]:
         what = "sbd does not run, so a poison pill would not reset this node"
     elif node not in (seen["lun"]["header"] or {}).get("slots", ()):
         what = f"sbd has no slot on LUN {sbd.wwid}"
+    elif seen["write_error"]:
+        return [Finding(node, CODE, "", *unwritable(sbd, seen["write_error"]))]
     else:
         what = ""
     return [Finding(node, CODE, "", what, "`salt-run hadb.deploy`")] if what else []
@@ -58,7 +70,7 @@ def of_node(sbd: Wanted, seen: Seen) -> Plan:
         raise HadbError(report(found))
     if not seen["lun"]["header"]:
         return Plan(remarks=(f"LUN {sbd.wwid} is blank: `salt-run hadb.deploy` sets SBD up",))
-    return Plan(tuple(_arming("", seen)), tuple(_remarks(sbd, seen["lun"]["header"])))
+    return Plan(tuple(_arming("", seen)), tuple(_remarks(sbd, [seen])))
 
 
 def of_pair(sbd: Wanted | None, both: Mapping[str, Seen]) -> Plan:
@@ -66,13 +78,16 @@ def of_pair(sbd: Wanted | None, both: Mapping[str, Seen]) -> Plan:
     nodes = sorted(both, key=lambda node: (both[node].get("active", False), node))
     if sbd is None:
         return Plan(tuple(step for node in nodes for step in _disarming(node, both[node])))
-    if found := [one for node in nodes for one in obstacles(node, sbd, both[node])]:
+    if found := refusals(sbd, both):
         raise HadbError(report(found))
-    headers = [header for node in nodes if (header := both[node]["lun"]["header"])]
-    create = Step("create", f"LUN {sbd.wwid}", "blank", "SBD header", {"node": nodes[0]})
-    arming = (step for node in nodes for step in _arming(node, both[node]))
-    remarks = tuple(_remarks(sbd, headers[0])) if headers else ()
-    return Plan((*(() if headers else (create,)), *arming), remarks)
+    steps = [step for node in nodes for step in _arming(node, both[node])]
+    if not _header(both.values()):
+        timeout = new_header(sbd, both.values())["timeout"]
+        new = f"SBD header with a watchdog timeout of {timeout} s"
+        steps.insert(
+            0, Step("create", f"LUN {sbd.wwid}", "blank", new, {"node": nodes[0], "timeout": timeout})
+        )
+    return Plan(tuple(steps), tuple(_remarks(sbd, both.values())))
 
 
 def _arming(node: str, seen: Seen) -> Iterator[Step]:
@@ -94,20 +109,75 @@ def _disarming(node: str, seen: Seen) -> Iterator[Step]:
     yield Step("disarm", f"sbd on {node}", f"watches LUN {seen['wwid']}", "off", {"node": node})
 
 
-def _remarks(sbd: Wanted, header: Mapping[str, Any]) -> Iterator[str]:
-    if (header["timeout"], header["msgwait"]) != (sbd.timeout, sbd.msgwait):
+def measured(of_pillar: Timers, nodes: Collection[Seen]) -> Timers:
+    """Return the timers with the slowest path failover and the longest pretimeout of these nodes."""
+    return of_pillar._replace(
+        path_failover=max(seen["path_failover"] for seen in nodes),
+        pretimeout=max((seen["watchdog"] or {}).get("pretimeout", 0) for seen in nodes),
+    )
+
+
+def with_header(timers: Timers, header: Mapping[str, Any]) -> Timers:
+    """Return the timers with those of a header."""
+    # No inequality judges a timer of 0.
+    return timers._replace(watchdog=max(header["timeout"], 1), msgwait=max(header["msgwait"], 1))
+
+
+def new_header(sbd: Wanted, nodes: Collection[Seen]) -> dict[str, int]:
+    """Return the timeouts that a blank LUN gets."""
+    shortest = ((seen["watchdog"] or {}).get("min_timeout", 0) for seen in nodes)
+    timeout = sbd.timeout or max(measured(sbd.timers, nodes).safe_watchdog, *shortest)
+    return {"timeout": timeout, "msgwait": timeouts.msgwait(timeout)}
+
+
+def unwritable(sbd: Wanted, why: str) -> tuple[str, str]:
+    """Return that the LUN takes no writes, and the remedy."""
+    return (
+        f"SBD's LUN {sbd.wwid} takes no writes ({why}), so fencing by SBD would fail",
+        "`multipath -ll` there, then the LUN's mapping and write protection on the array",
+    )
+
+
+def _header(nodes: Collection[Seen]) -> Mapping[str, Any] | None:
+    return next((seen["lun"]["header"] for seen in nodes if seen["lun"] and seen["lun"]["header"]), None)
+
+
+def _of_timeouts(sbd: Wanted, both: Mapping[str, Seen]) -> Iterator[Finding]:
+    header = _header(both.values()) or new_header(sbd, both.values())
+    timers = with_header(measured(sbd.timers, both.values()), header)
+    for one in timeouts.violated(timeouts.OF_SBD, timers):
+        yield Finding("cluster", CODE, "", one.found, one.remedy)
+    for node, seen in both.items():
+        limits = seen["watchdog"] or {}
+        least, most = limits.get("min_timeout", 0), limits.get("max_timeout", 0)
+        if not least <= timers.watchdog <= (most or timers.watchdog):
+            limit = f"at least {least}" if timers.watchdog < least else f"at most {most}"
+            found = f"{sbd.watchdog} takes a timeout of {limit} s, but SBD's is {timers.watchdog} s"
+            yield Finding(node, CODE, "", found, _ANOTHER_WATCHDOG)
+
+
+def _remarks(sbd: Wanted, nodes: Collection[Seen]) -> Iterator[str]:
+    header, new = _header(nodes), new_header(sbd, nodes)
+    if header and any(header[key] != value for key, value in new.items()):
         yield (
             f"the LUN keeps its watchdog timeout of {header['timeout']} s and msgwait of {header['msgwait']} s; "
-            f"a new one would have {sbd.timeout} s and {sbd.msgwait} s (docs/howto/sbd.md)"
+            f"a new one would have {new['timeout']} s and {new['msgwait']} s (docs/howto/sbd.md#write-a-new-header)"
         )
 
 
-def _of_watchdog(sbd: Wanted, watchdog: Mapping[str, Any] | None) -> Iterator[tuple[str, str]]:
+def of_watchdog(sbd: Wanted, watchdog: Mapping[str, Any] | None) -> Iterator[tuple[str, str]]:
+    """Yield what is wrong with a watchdog, each with its remedy."""
     if watchdog is None:
-        if not sbd.loads_softdog:
-            remedy = f"load the driver of this server's watchdog (iTCO_wdt, hpwdt, ipmi_watchdog), or {_NAME_SOFTDOG}"
-            yield f"there is no watchdog {sbd.watchdog}", remedy
+        remedy = (
+            f"load the driver of this server's watchdog (iTCO_wdt, hpwdt, ipmi_watchdog), or {_NAME_SOFTDOG}"
+        )
+        yield f"there is no watchdog {sbd.watchdog}", remedy
         return
+    if why := watchdog["no_reset"]:
+        yield (
+            f"{sbd.watchdog} {why}, so a frozen node could count as fenced and live",
+            f"correct its driver's options in /etc/modprobe.d, or {_ANOTHER_WATCHDOG}",
+        )
     if watchdog["software"] and not sbd.allows_software:
         yield (
             f"{sbd.watchdog} is a software watchdog: it freezes with its kernel, and a node that wakes could write",
@@ -139,17 +209,6 @@ def _of_lun(sbd: Wanted, lun: Mapping[str, Any] | None) -> Iterator[tuple[str, s
         return
     elif strangers := sorted(set(header["slots"]) - set(sbd.nodes)):
         yield f"LUN {sbd.wwid} is the SBD device of {' and '.join(strangers)}", another
-    elif header["msgwait"] < header["timeout"] + _LAST_READ:
-        yield (
-            f"the SBD header of LUN {sbd.wwid} has a msgwait of {header['msgwait']} s and a watchdog timeout of "
-            f"{header['timeout']} s, so a node could count as fenced before it is reset",
-            another,
-        )
-    elif header["msgwait"] > sbd.longest_msgwait:
-        yield (
-            f"the SBD header of LUN {sbd.wwid} has a msgwait of {header['msgwait']} s, longer than Pacemaker waits",
-            f"write `timeout: {header['msgwait'] // 2}` under {KEY}",
-        )
 
 
 def _of_daemon(sbd: Wanted, seen: Seen) -> Iterator[tuple[str, str]]:

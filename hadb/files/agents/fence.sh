@@ -3,10 +3,11 @@
 # An agent defines usage, metadata and assign, then calls `read_options "$@"`. Before it reads this it sets `code=1` and a trap on
 # EXIT that ends it with $code: an error of the shell, such as this file missing, has status 2, which means "is off" here.
 # It also sets $hadb_release, which names the folder of the common parts.
+# shellcheck source=hadb/files/agents/agent.sh
 . "${HADB_LIB:-/usr/lib/hadb/$hadb_release}/agent.sh"
 export PATH="${PATH:-/usr/bin}:/usr/sbin:/usr/bin:/sbin:/bin"
 
-action='' target=''
+action='' target='' database_mount='' target_address='' head_start=0 tie_break=0
 
 # finish CODE [MESSAGE...]
 finish() {
@@ -88,4 +89,83 @@ read_arguments() {
         esac
         [ $# = 0 ] || shift
     done
+}
+
+check_number() {
+    case $2 in
+        '' | *[!0-9]* | 0?* | ??????*) finish 1 "$1 must be a whole number, not '$2'" ;;
+    esac
+}
+
+# The fence race: nodes that have lost each other both fence, and the one that serves is to win (docs/decisions/0023).
+
+race_parameters() {
+    parameter head_start 0 second 0 "Seconds to wait before a node is switched off that is alive but has left the membership, unless the database is mounted here"
+    parameter tie_break 0 second 0 "Seconds more than head_start, for one of both nodes: neither may have the database"
+    parameter database_mount 0 string "" "Mount point of the database; head_start counts only with it"
+    parameter target_address 0 string "" "IP address at which a living node answers a ping; without it every node counts as alive"
+}
+
+assign_race() {
+    case $1 in
+        head[-_]start) head_start=$2 ;;
+        tie[-_]break) tie_break=$2 ;;
+        database[-_]mount) database_mount=$2 ;;
+        target[-_]address) target_address=$2 ;;
+        *) return 1 ;;
+    esac
+}
+
+check_race() {
+    case $target_address in
+        *[!0-9A-Fa-f.:]*) finish 1 "target_address must be an IP address, not '$target_address'" ;;
+    esac
+    check_number head_start "$head_start"
+    check_number tie_break "$tie_break"
+}
+
+mounted_here() {
+    while read -r _ directory _; do
+        [ "$directory" != "$database_mount" ] || return 0
+    done </proc/self/mounts
+    return 1
+}
+
+# entry KEY [VALUE]: sets $key and $value to the first entry of Corosync's map that matches; KEY is a pattern.
+entry() {
+    while read -r key _ _ value; do
+        case $key in
+            $1) [ "$value" != "${2-$value}" ] || return 0 ;;
+        esac
+    done <<END
+$map
+END
+    return 1
+}
+
+# Whether the target is in this node's membership. A Corosync that does not answer has no members.
+member() {
+    map=$(timeout --foreground 2 corosync-cmapctl nodelist.node. runtime.members. 2>/dev/null) || return 1
+    entry 'nodelist.node.*.name' "$target" && entry "${key%.name}.nodeid" &&
+        entry "runtime.members.$value.status" && [ "$value" = joined ]
+}
+
+# look_out [--peer]: sets $network and $peer, see hadb_core/monitor/lookout.py. Where that fails both are unknown, which
+# stops no fencing.
+look_out() {
+    seen=$({ cd "$port_code" && exec timeout --foreground -k 1 10 python3 -ES -m hadb_core.monitor.lookout "$@"; } 2>/dev/null) ||
+        seen='unknown unknown'
+    network=${seen% *} peer=${seen#* }
+}
+
+# refuse_without_network [--peer]
+refuse_without_network() {
+    look_out "$@"
+    [ "$network" != lost ] || finish 1 "this node has lost the client network, so it does not fence $target, which may have it"
+}
+
+give_head_start() {
+    delay=$((head_start + tie_break))
+    log notice "$target has left the membership but may be alive: the node with the database has $delay s to switch this one off"
+    sleep "$delay"
 }

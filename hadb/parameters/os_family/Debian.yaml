@@ -3,7 +3,7 @@ packages:
   base: [ipmitool, iputils-ping]
   storage: [lvm2, multipath-tools, parted]
   reservations: [sg3-utils]
-  sbd: [sbd, fence-agents-sbd]
+  sbd: [sbd]
   cluster: [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents]
   fencing: [fence-agents-ipmilan]
   fencing_redfish: [fence-agents-redfish]
@@ -20,13 +20,11 @@ releases:
     packages:
       fencing: [fence-agents]   # one package for all agents
       fencing_redfish: []
-      sbd: [sbd]
   '22':
     packages:
       cluster: &of_ubuntu [pacemaker, corosync, crmsh, pacemaker-cli-utils, resource-agents-base, resource-agents-extra]
-      fencing: [fence-agents-base]   # with fence_ipmilan and fence_sbd
+      fencing: [fence-agents-base]   # with fence_ipmilan
       fencing_redfish: [fence-agents-extra]
-      sbd: [sbd]
   '24': &ubuntu
     packages:
       cluster: *of_ubuntu

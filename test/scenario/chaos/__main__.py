@@ -21,11 +21,12 @@ from scenario.chaos.chaos_act import scenario_of
 from scenario.chaos.chaos_faults import TABLE
 from scenario.chaos.chaos_plan import Step, fingerprint, lines, plan, seconds_left
 from scenario.chaos.chaos_record import BUILD, KEPT, Outcome, Record, outcome, progress, summary
-from scenario.lab import Lab, commit
+from scenario.lab import commit
 from scenario.long_run import FAILED, INTERRUPTED, TROUBLE, USAGE, said
 from scenario.results import Result, clock
 from scenario.scenario import play
 from scenario.session import Session, down, up
+from scenario.sites import chosen_lab
 from scenario.timeline import evidence
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN
 
@@ -66,7 +67,7 @@ class Chaos:
 
     def run(self) -> None:
         """Play the steps up to the first violation. Raises one of ``TROUBLE`` when there is no lab to play in."""
-        lab = Lab()
+        lab = chosen_lab()
         self._tell("lab: starting, and building the cluster unless a kept one is there (10 min)")
         try:
             session = up(lab)

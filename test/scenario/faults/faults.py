@@ -28,6 +28,7 @@ WAKE = """mariadb --skip-ssl --skip-column-names --execute "SELECT CONCAT('KILL 
     FROM information_schema.processlist WHERE state = 'User sleep'" | mariadb --skip-ssl --force || true"""
 # The fencing devices, each named after its target.
 DEVICES = ("fence-db1", "fence-db2")
+PILLS = tuple(f"{name}-sbd" for name in DEVICES)
 # All: what was under way when Pacemaker's own daemons died may count as failed, whosever it was.
 RESOURCES = ("db-lvm", "db-fs", "vip-glance", "vip-nova", "db-server", *DEVICES)
 # Takes all of a filesystem but a little at once, and then the rest; `{0}` is its mount point, `{1}` the file.
@@ -117,6 +118,16 @@ def cut_all_paths(stage: Stage) -> None:
     stage.wait_home(stage.passive, LOST_ARRAY)
 
 
+def cut_all_paths_watched(stage: Stage) -> None:
+    """The active node loses the array, while an operator on the other one runs `hadb-status` without a pause."""
+    loop = "sh -c 'while :; do hadb-status; done'"
+    stage.lab.ask(stage.passive, f"systemd-run --quiet --collect --unit=operator --slice=user.slice {loop}")
+    try:
+        cut_all_paths(stage)
+    finally:
+        stage.lab.ask(stage.passive, "systemctl stop operator")
+
+
 def power_off_passive(stage: Stage) -> None:
     """The passive node's plug is pulled: the client must not notice."""
     stage.lab.verb("power", stage.passive, "off")
@@ -153,7 +164,7 @@ SCENARIOS = (
     Scenario("active powered off", power_off_active, fenced=("active",), budget=FAILOVER, cases=("A1", "S12"), tier="smoke"),
     Scenario("active frozen", freeze_active, fenced=("active",), budget=FAILOVER, cases=("A5",), tier="smoke"),
     Scenario("one storage path of the active lost", cut_one_path, budget=LOST_PATH, cases=("S6",), tier="nightly"),
-    Scenario("all storage paths of the active lost", cut_all_paths, fenced=("active",), budget=CUT_OFF, cases=("S1",), tier="nightly"),
+    Scenario("all storage paths of the active lost", cut_all_paths_watched, fenced=("active",), budget=CUT_OFF, cases=("S1",), tier="nightly"),
     Scenario("passive powered off", power_off_passive, fenced=("passive",), cases=("A2",), tier="nightly"),
     Scenario("salt applied during a failover", salt_during_failover, fenced=("active",), budget=FAILOVER, cases=("M1", "M2")),
     Scenario("both powered off and back", power_off_both, budget=COLD_START, cases=("A11", "C7")),

@@ -19,6 +19,7 @@ _SLOW_SECONDS = 20
 _BLOCKED = 15.0
 # Seconds for a takeover by the second level: the first has to fail, and the node gets its time to reset itself.
 SECOND_LEVEL = 150.0
+_SBD, _QUORUM_DEVICE = "hadb:fencing:sbd", "hadb:corosync:quorum_device"
 _RESERVED = {"hadb:fencing:reservations": True}
 
 
@@ -133,6 +134,17 @@ def lose_both(stage: Stage) -> None:
     bmc_is_back(stage)
 
 
+def split_without_bmcs(stage: Stage) -> None:
+    """Both cables are cut and no BMC answers: the passive node lives on, but leaves the LUNs to the one that serves."""
+    lab = stage.lab
+    for link in ("bmc", "hb1", "hb2"):
+        lab.verb("cut", link)
+    stage.wait_fenced(stage.passive, SECOND_LEVEL)
+    stage.watch(CALM)
+    # As the runbook says: its request to fence is still open.
+    lab.verb("power", stage.passive, "off")
+
+
 def path_returns(stage: Stage) -> None:
     """The database comes to a node that has lost one path, which then returns: it is registered before anything is written over it."""
     lab, home = stage.lab, stage.passive
@@ -221,13 +233,16 @@ SCENARIOS = (
     Scenario("bmc needs 20 s to switch off", switch_off_slowly, fenced=("active",), budget=FAILOVER, cases=("F3",)),
     Scenario("fenced node switched on at once", switch_on_at_once, fenced=("active",), budget=FAILOVER, cases=("F6",)),
     Scenario("fencing confirmed by hand", confirm_by_hand, fenced=("active",), fencing_fails=("active",), budget=_UNTIL_HEALED,
-             explained=DEVICES, cases=("F8",)),
+             explained=DEVICES, cases=("F8",), not_with=(_SBD,)),
     Scenario("bmc lies about a frozen active", lie_about_frozen, fenced=("active",), refused=("active",), budget=FAILOVER,
              pillar=_RESERVED, cases=("F4",)),
     Scenario("bmc of a frozen active lost", freeze_without_bmc, fenced=("active",), refused=("active",), fencing_fails=("active",),
              budget=SECOND_LEVEL, explained=DEVICES, pillar=_RESERVED, cases=("F7",)),
     Scenario("bmc and power of the active lost together", lose_both, fenced=("active",), fencing_fails=("active",),
              budget=SECOND_LEVEL, explained=DEVICES, pillar=_RESERVED, cases=("F7",)),
+    Scenario("reservations, split without bmcs", split_without_bmcs, fenced=("passive",), refused=("passive",),
+             fencing_fails=("passive",), explained=DEVICES, pillar=_RESERVED, cases=("F5",), not_with=(_SBD,)),
     Scenario("path of the new active returns", path_returns, budget=FAILOVER, pillar=_RESERVED, cases=("S6",)),
-    Scenario("started alone by hand", start_without_the_other, fenced=("active",), budget=COLD_START, cases=("F9",)),
+    Scenario("started alone by hand", start_without_the_other, fenced=("active",), budget=COLD_START, cases=("F9",),
+             not_with=(_QUORUM_DEVICE,)),
 )  # fmt: skip

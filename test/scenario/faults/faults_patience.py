@@ -40,11 +40,11 @@ def ridden_out(stage: Stage, cause: str) -> Iterator[None]:
     assert f"stalled on {stage.active}" in last and cause in last, last
 
 
-def pause_array(stage: Stage) -> None:
+def pause_array(stage: Stage, seconds: float = _PAUSE) -> None:
     """The array stands still for both nodes, as in a controller failover."""
     with ridden_out(stage, "storage stalled"):
         stage.lab.verb("freeze", stage.lab.array)
-        time.sleep(_PAUSE)
+        time.sleep(seconds)
         stage.lab.verb("thaw", stage.lab.array)
 
 

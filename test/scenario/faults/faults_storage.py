@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 
 from hadblab.errors import LabError
 from scenario.faults import dm_table
-from scenario.faults.faults import CALM, LOST_ARRAY, PIDS, POLL, SEEN_SECONDS, cut_all_paths
+from scenario.faults.faults import CALM, LOST_ARRAY, PIDS, PILLS, POLL, SEEN_SECONDS, cut_all_paths
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage, bad_paths, forget
 from scenario.wait import until
@@ -23,7 +23,7 @@ _SEEN_AGAIN = 60.0
 # Seconds until the deep monitor of the volume has come round, its node was fenced, and has booted.
 _STOLEN = 240.0
 _THIEF = "thief"
-# Seconds that the array stands still: iSCSI notices after 5, paths fail after 10.
+# Seconds that the array stands still: iSCSI notices after 10, paths fail after 15.
 _HANG = 8.0
 # Milliseconds that each read, write and flush takes longer, and for how many seconds. A commit is two of them, and the
 # client gives one a second.
@@ -63,7 +63,9 @@ def cut_paths_of_both(stage: Stage) -> None:
     lab = stage.lab
     for network in ("san1", "san2"):
         lab.verb("cut", network)
-    for reason in stage.wait_refused("db-lvm", lab.nodes, _BOTH_REFUSE):
+    # With SBD the fenced node starts Pacemaker only when it has the array again.
+    trying = [stage.passive] if "sbd" in lab.pillar["fencing"] else lab.nodes
+    for reason in stage.wait_refused("db-lvm", trying, _BOTH_REFUSE):
         assert "cannot be read" in reason, reason
     time.sleep(CALM)
     assert not any(stage.server_runs(node) for node in lab.nodes), "a server runs without a disk"
@@ -201,7 +203,7 @@ SCENARIOS = (
              cases=("S1",), explained=("db-server",)),
     Scenario("all storage paths of the passive lost", cut_paths_of_passive, cases=("S2",)),
     Scenario("both lose the array", cut_paths_of_both, fenced=("active",), budget=_WITHOUT_ARRAY, cases=("S3",),
-             explained=("db-lvm", "db-fs", "db-server")),
+             explained=("db-lvm", "db-fs", "db-server", *PILLS)),
     Scenario("array hangs for a moment", hang_array, budget=30.0, cases=("S4",), tier="nightly"),
     Scenario("array slow", slow_array, budget=30.0, cases=("S4",)),
     Scenario("some blocks broken", break_blocks, perhaps=("active",), budget=FAILOVER, cases=("S5",),

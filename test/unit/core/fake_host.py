@@ -18,9 +18,9 @@ import pretended
 
 from documents import ROOT, document, load
 from hadb_core import mounts, notices, resources
-from hadb_core.checks import fresh, heartbeat, network, pacemaker, server, storage
+from hadb_core.checks import fresh, heartbeat, network, pacemaker, sbd, server, storage
 from hadb_core.database import db_apparmor, db_config, db_server
-from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places
+from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places, watchdog
 from hadb_core.monitor import node, peer, release, schedule, service
 from hadb_core.pacemaker import cib_health
 from hadb_core.pillar import services
@@ -216,6 +216,7 @@ class Host:
         self.link(f"dev/disk/by-id/dm-uuid-mpath-{WWID}", "dev/dm-0")
         for disk in ("sda", "sdb"):
             self.write(f"block/{disk}/device/state", "running\n")
+            self.write(f"block/{disk}/queue/io_timeout", "30000\n")
             self.link(f"block/dm-0/slaves/{disk}", f"block/{disk}")
         if self.is_active:
             self.write("dev/dm-2")
@@ -232,7 +233,9 @@ class Host:
             block: {"DEV": "dev", "BLOCK": "block"},
             daemon: {"METRICS": "metrics"},
             network: {"NICS": "net"},
-            pacemaker: {"AGENTS": "agents", "SBD_PID": "sbd.pid"},
+            pacemaker: {"AGENTS": "agents"},
+            sbd: {"PID_FILE": "sbd.pid"},
+            watchdog: {"ROOT": "."},
             server: {"SOCKETS": "sockets"},
             storage: {"EXT4": "ext4"},
         }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import errno
 import json
 import os
 import time
@@ -18,9 +19,10 @@ from hadb_core import notices
 from hadb_core.backup import health, service
 from hadb_core.checks import table
 from hadb_core.database import db_directories
-from hadb_core.effects import daemon
+from hadb_core.effects import daemon, sbd_lun
 from hadb_core.findings import finding
 from hadb_core.process import directly
+from hadb_core.storage import sbd
 
 LISTENS = "   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000 00:00000000\n"
 UNKNOWN = "2026-12-19 18:30:46 0 [ERROR] mariadbd: unknown variable 'max_conections=500'"
@@ -46,6 +48,39 @@ def removing(name):
 
 def using(percent):
     return lambda host: host.space.append({"path": "/var", "space": percent, "inodes": 1})
+
+
+def with_sbd(timeout=35, msgwait=70, identity="iTCO_wdt", sync_timeout=0, token=1000, **fencing):
+    """sbd runs, on a LUN whose paths take 30 s to fail over. With these defaults nothing is wrong."""
+
+    def act(host):
+        host.document["fencing"].update(sbd={"wwid": "3600"}, **fencing)
+        host.patch.setattr(sbd, "_MAPS", f"{host.home}/dev/disk/by-id/dm-uuid-mpath-")
+        host.patch.setattr(sbd_lun, "UNCACHED", 0)
+        host.write("sbd.pid", str(os.getpid()))
+        host.write("dev/watchdog")
+        host.write("sys/class/watchdog/watchdog0/identity", identity)
+        host.write("dev/dm-1").write_bytes(sbd._HEADER.pack(b"SBD_SBD_", 2, 255, 512, timeout, 2, 1, msgwait))
+        host.link("dev/disk/by-id/dm-uuid-mpath-3600", "dev/dm-1")
+        host.link("block/dm-1", "block/dm-0")
+        cmap = f"runtime.config.totem.token (u32) = {token}\nruntime.config.totem.consensus (u32) = 250\n"
+        if sync_timeout:
+            cmap += f"quorum.device.model (str) = net\nquorum.device.sync_timeout (u32) = {sync_timeout}\n"
+        host.answers["quorum.device."] = cmap
+
+    return act
+
+
+def protect_sbd_lun(host):
+    def refuse(*_):
+        raise OSError(errno.EROFS, os.strerror(errno.EROFS))
+
+    host.patch.setattr(os, "pwrite", refuse)
+
+
+def with_slow_paths(host):
+    host.document["fencing"]["reservations"] = True
+    host.write("block/sdb/queue/io_timeout", "180000\n")
 
 
 def of_server(code):
@@ -349,6 +384,20 @@ HARMS = (
     Harm("time-zone", "NOW() would jump by 60 minutes", another_zone),
     Harm("quorum-device", "10.20.0.30 does not vote for db1", lose_vote),
     Harm("sbd-stopped", "sbd does not run", lambda host: host.document["fencing"].update(sbd={"wwid": "3600"})),
+    Harm("sbd-lun", "takes no writes (Read-only file system)", with_sbd(), protect_sbd_lun),
+    Harm("sbd-lun", "no path to it works", with_sbd(), lambda host: (
+        host.remove("block/dm-1"), (host.home / "block/dm-1/slaves").mkdir(parents=True))),
+    Harm("sbd-lun", "has lost its SBD header", with_sbd(), lambda host: host.write("dev/dm-1")),
+    Harm("watchdog-unsafe", "(iamt_wdt) only raises an alarm", with_sbd(identity="iamt_wdt")),
+    Harm("watchdog-below-path", "is 34 s, but a path failover of 30 s", with_sbd(timeout=34)),
+    Harm("watchdog-below-token", "take 41 s", with_sbd(token=40000)),
+    Harm("watchdog-below-sync", "sync_timeout is 36 s", with_sbd(sync_timeout=36000)),
+    Harm("sync-below-vote", "its vote can take 13 s", with_sbd(sync_timeout=10000)),
+    Harm("msgwait-below-watchdog", "has a msgwait of 39 s", with_sbd(msgwait=39)),
+    Harm("fencing-below-msgwait", "msgwait is 601 s", with_sbd(msgwait=601)),
+    Harm("delay-below-pill", "the fencing delay is 5 s", with_sbd(delay=5)),
+    Harm("operation-below-path", "waits 150 s for the LUNs, but a path failover takes 180 s", with_slow_paths),
+    Harm("reservation-below-path", "waits 150 s for the array", with_slow_paths),
     Harm("link-down", "heartbeat link 0 (vec1, 172.16.1.1) has no connection to db",
          lambda host: host.answers.update({"-m stats": host.of_corosync("onelink.stats")})),
     Harm("corosync-restart-due", "needs a restart on both nodes for totem.interface",

@@ -11,12 +11,22 @@ import time
 import pytest
 from fake_host import TIMEOUT, WWID, Host, group
 from fake_master import GOOD, FakeMaster, both
-from harms import HARMS, LISTENS, bond, differing, lose_gateway, outgrow, with_certificate
+from harms import (
+    HARMS,
+    LISTENS,
+    bond,
+    differing,
+    lose_gateway,
+    outgrow,
+    with_certificate,
+    with_sbd,
+    with_slow_paths,
+)
 
 import hadb_salt
 from documents import ROOT
 from hadb_core import notices
-from hadb_core.checks import heartbeat, network, pacemaker, server, storage, table
+from hadb_core.checks import fresh, heartbeat, network, pacemaker, server, storage, table
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
 from hadb_core.monitor import fencing, release, schedule
 from hadb_core.port import instance
@@ -409,3 +419,16 @@ def test_a_file_of_corosync_that_changes_later_is_compared_again(active):
     active.answers["-m icmap"] = active.answers["-m icmap"].replace("5406", "6000")
     active.watch(6)
     assert active.line().startswith("OK: ")
+
+
+def test_a_safe_sbd_reports_nothing(active):
+    with_sbd(sync_timeout=35000)(active)
+    assert active.unfit() == []
+
+
+def test_paths_that_outlast_a_timeout_are_refused_only_before_the_build(passive):
+    with_slow_paths(passive)
+    assert fresh.refusals(passive.run_all, passive.document) == []
+    passive.remove("cib.xml")
+    remedies = [one["remedy"] for one in fresh.refusals(passive.run_all, passive.document)]
+    assert len(remedies) == 2 and all("`max_pause: 180`" in one for one in remedies)

@@ -13,7 +13,7 @@ import pytest
 from documented import pages
 
 from documents import ROOT
-from hadb_core import findings, notices
+from hadb_core import findings, notices, timeouts
 from hadb_core.checks import table
 from hadb_core.orch import takeover
 from hadb_core.pacemaker import cib_objections
@@ -34,6 +34,7 @@ COMPUTED = {
     "one.get('code', 'fencing')": {"fencing"},
     "one.get('code', 'not-ready')": {"not-ready"},
     "hold.code": {"standby", "maintenance", "held"},
+    "one.code": {one.code for one in (*timeouts.OF_SBD, *timeouts.OF_VOLUME)},
     "kind": {"user", "group"},
     "self._waiting": {"commits-stalled", "writes-blocked"},
     **{name: set() for name in ("code", "step", "one['code']", "parts[1]", "parts[2]")},

@@ -78,10 +78,10 @@ def test_a_secret_stays_in_its_file_and_no_device_runs_on_its_target() -> None:
 
 
 def test_two_nodes_that_have_lost_each_other_do_not_switch_each_other_off() -> None:
-    first, second = (
-        facts(primitive(wanted(site("strip")), f"fence-{node}-strip")) for node in ("db1", "db2")
-    )
-    assert (first.get("param pcmk_delay_base"), second.get("param pcmk_delay_base")) == ("db1:20s", None)
+    for node in ("db1", "db2"):
+        bmc, strip = (facts(primitive(wanted(site("strip")), f"fence-{node}{end}")) for end in ("", "-strip"))
+        assert (bmc["param hold_next"], bmc["param fail_fast"]) == ("1", "1")
+        assert "param pcmk_delay_base" not in strip
     # Without hadb's agent in front Pacemaker itself gives the node with the database the head start.
     without = wanted(alone("strip"))
     assert without.properties["priority-fencing-delay"] == "20s"

@@ -3,10 +3,10 @@
 import pytest
 
 from documents import load
+from hadb_core import timeouts
 from hadb_core.pacemaker.cib_wanted import wanted
 from hadb_core.pillar import document_faults
 from hadb_core.pillar.document import layers, merge
-from hadb_core.storage import reservation
 
 DEFAULTS, FAMILY = (load(f"hadb/parameters/{name}.yaml") for name in ("defaults", "os_family/Debian"))
 
@@ -53,8 +53,10 @@ def test_a_property_that_the_site_has_set_by_its_new_name_has_no_default_by_its_
 
 
 def test_a_pair_with_reservations_keeps_the_patience_that_its_volume_was_started_with():
-    assert reservation.patience(site(fencing={"reservations": True})) == 30
-    assert reservation.patience(site(fencing={"reservations": True}, storage={"max_pause": 60})) == 90
+    assert timeouts.reservation_patience(site(fencing={"reservations": True})) == 30
+    assert (
+        timeouts.reservation_patience(site(fencing={"reservations": True}, storage={"max_pause": 60})) == 90
+    )
 
 
 @pytest.mark.parametrize(

@@ -65,7 +65,7 @@ def world(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SimpleNamespace:
         return Result(scenario.name, 2.0, [], list(what), cases=scenario.cases)
 
     monkeypatch.setattr(chaos, "play", play)
-    monkeypatch.setattr(chaos, "Lab", lambda: found.session.lab)
+    monkeypatch.setattr(chaos, "chosen_lab", lambda: found.session.lab)
     monkeypatch.setattr(chaos, "up", lambda _lab: found.session)
     monkeypatch.setattr(chaos, "down", lambda _lab: found.session.did.append("down"))
     monkeypatch.setattr(chaos, "commit", lambda: "v1")

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import copy
 from pathlib import Path
 
 import pytest
 
 from documents import changed, document
-from hadb_core.effects import watchdog
 from hadb_core.errors import HadbError
 from hadb_core.orch import preflight, proofs
 from hadb_core.pacemaker import cib_fencing, cib_wanted
@@ -22,10 +20,12 @@ WANTED = sbd.wanted(SITE)
 # The first sectors of a LUN on which two nodes run sbd 1.5.2.
 METADATA = (Path(__file__).parent / "fixtures/sbd-header.bin").read_bytes()
 HEADER = {"timeout": 10, "msgwait": 20, "slots": ["db2", "db1"]}
-HARDWARE = {"software": False, "nowayout": False, "holder": ""}
+HARDWARE = {"software": False, "nowayout": False, "holder": "", "no_reset": ""}
+ISCSI = {"path_failover": 15}
 BLANK = {
     "wwid": "", "running": False, "active": False, "corosync": True, "configured": False, "other_device": "",
     "own_watchdog": "", "watchdog": HARDWARE, "lun": {"header": None, "content": []},
+    "watchdog_in_use": False, "path_failover": 5, "write_error": "",
 }  # fmt: skip
 ARMED = {**BLANK, "wwid": WWID, "running": True, "configured": True, "lun": {"header": HEADER, "content": []}}
 
@@ -48,12 +48,43 @@ def test_the_header_is_read_as_sbd_dumps_and_lists_it():
     assert sbd.header(METADATA[:12] + bytes(4096))["msgwait"] == 0
 
 
-def test_timeouts_follow_multipath_unless_the_pillar_has_one():
-    assert (WANTED.timeout, WANTED.msgwait) == (10, 20)
-    slow = copy.deepcopy(SITE)
-    slow["storage"]["multipath"]["fast_io_fail_tmo"] = 25
-    assert sbd.wanted(slow).msgwait == 60
-    assert sbd.wanted(site(sbd={"wwid": WWID, "timeout": 5})).msgwait == 10
+@pytest.mark.parametrize(
+    ("given", "of_db2", "timeout"),
+    [
+        ({}, {}, 10),
+        ({}, ISCSI, 20),
+        ({}, {"watchdog": {**HARDWARE, "pretimeout": 9}}, 19),
+        ({}, {"watchdog": {**HARDWARE, "min_timeout": 30}}, 30),
+        ({"timeout": 35}, ISCSI, 35),
+    ],
+)
+def test_a_new_header_fits_the_slower_node(given, of_db2, timeout):
+    plan = sbd_plan.of_pair(
+        sbd.wanted(site(sbd={"wwid": WWID, **given})), {"db1": BLANK, "db2": BLANK | of_db2}
+    )
+    assert plan.steps[0].args == {"node": "db1", "timeout": timeout}
+
+
+@pytest.mark.parametrize(
+    ("given", "seen", "told"),
+    [
+        ({"timeout": 10}, ISCSI, "a path failover of 15 s and a pretimeout of 0 s need 20 s"),
+        ({}, {**ISCSI, **lun()}, "SBD needs a header with 20 s"),
+        ({}, lun(timeout=18), "could count as fenced before it is reset"),
+        ({}, lun(msgwait=0), "could count as fenced before it is reset"),
+        ({}, lun(timeout=400, msgwait=800), "Pacemaker waits only 600 s"),
+        ({}, {**ISCSI, "watchdog": {**HARDWARE, "max_timeout": 16}}, "takes a timeout of at most 16 s"),
+        ({}, {"watchdog": {**HARDWARE, "no_reset": "only raises an alarm"}}, "only raises an alarm"),
+    ],
+)
+def test_what_is_unsafe_is_refused_unless_the_cluster_has_it_already(given, seen, told):
+    wanted = sbd.wanted(site(sbd={"wwid": WWID, **given}))
+    with pytest.raises(HadbError, match=told):
+        steps(wanted, BLANK | seen, BLANK | seen)
+    running = {**ARMED, **seen, "watchdog_in_use": True}
+    assert steps(wanted, running, running) == sbd_plan.unproven("db1", wanted, running) == []
+    replaced = {**BLANK, "lun": running["lun"]}
+    assert steps(wanted, running, replaced) == [("arm", "db2")]
 
 
 def test_only_a_file_that_hadb_has_written_is_taken_off():
@@ -74,8 +105,6 @@ def test_only_a_file_that_hadb_has_written_is_taken_off():
         ({"lun": None}, "is not seen"),
         ({"lun": {"header": None, "content": ["ext4"]}}, "is not blank: it has ext4"),
         (lun(slots=["db1", "mail1"]), "is the SBD device of mail1"),
-        (lun(timeout=18), "could count as fenced before it is reset"),
-        (lun(timeout=60, msgwait=120), "write `timeout: 60`"),
         ({"own_watchdog": "/dev/watchdog1"}, "write `watchdog: /dev/watchdog1`"),
         ({"other_device": "/dev/sdx"}, "sbd is set up for /dev/sdx"),
     ],
@@ -129,6 +158,7 @@ def test_a_repair_never_writes_a_header():
         (SITE, ARMED, None),
         (SITE, {**ARMED, "running": False}, "sbd does not run"),
         (SITE, {**ARMED, **lun(slots=["db1"])}, "has no slot"),
+        (SITE, {**ARMED, "write_error": "Read-only file system"}, "takes no writes"),
         (document(), {"wwid": ""}, None),
         (document(), {"wwid": WWID}, "the pillar has no hadb:fencing:sbd"),
     ],
@@ -143,9 +173,9 @@ def test_it_is_the_level_after_the_bmc_and_before_reservations():
     wanted = cib_wanted.wanted(site(reservations=True))
     levels = [one.get("devices") for one in wanted.levels if one.get("target") == "db1"]
     assert levels == ["fence-db1", "fence-db1-sbd", "fence-reservations"]
-    pills = [parameters(one) for one in wanted.resources if one.get("type") == "fence_sbd"]
-    assert [one.get("pcmk_delay_base") for one in pills] == ["db1:3s", None]
-    assert all(int(one["pcmk_off_timeout"].rstrip("s")) > WANTED.longest_msgwait for one in pills)
+    pills = [parameters(one) for one in wanted.resources if one.get("type") == "fence_hadb_sbd"]
+    assert [(one["head_start"], one.get("pcmk_delay_base")) for one in pills] == [("20", None)] * 2
+    assert all(int(one["pcmk_off_timeout"].rstrip("s")) > 600 for one in pills)
 
 
 def test_a_site_is_warned_only_where_bmcs_alone_fence():
@@ -156,36 +186,3 @@ def test_a_site_is_warned_only_where_bmcs_alone_fence():
 def test_a_lun_of_the_database_is_refused():
     (fault,) = document_faults.faults(site(sbd={"wwid": SITE["storage"]["luns"][0]["wwid"]}))
     assert "needs a small LUN of its own" in fault
-
-
-@pytest.mark.parametrize(
-    ("sysfs", "expected"),
-    [
-        ({"identity": "iTCO_wdt\n", "nowayout": "0\n"}, HARDWARE),
-        (
-            {"identity": "Software Watchdog\n", "nowayout": "1\n"},
-            {**HARDWARE, "software": True, "nowayout": True},
-        ),
-        ({"dev": "253:0\n"}, {**HARDWARE, "software": True}),
-        ({"device": ""}, HARDWARE),
-        ({}, HARDWARE),
-    ],
-)
-def test_a_watchdog_is_known_by_sysfs(tmp_path, sysfs, expected):
-    assert watchdog.described("/dev/watchdog", tmp_path) is None
-    for path, text in {
-        "dev/watchdog": "",
-        **{f"sys/class/watchdog/watchdog0/{k}": v for k, v in sysfs.items()},
-    }.items():
-        (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / path).write_text(text)
-    assert watchdog.described("/dev/watchdog", tmp_path) == expected
-
-
-@pytest.mark.parametrize(("program", "holder"), [("systemd", "systemd"), ("sbd", "")])
-def test_who_has_a_watchdog_open_under_its_other_name_is_found(tmp_path, program, holder):
-    for folder in ("dev/watchdog", "proc/1/fd"):
-        (tmp_path / folder).mkdir(parents=True)
-    (tmp_path / "proc/1/comm").write_text(f"{program}\n")
-    (tmp_path / "proc/1/fd/9").symlink_to("/dev/watchdog0")
-    assert watchdog.described("/dev/watchdog", tmp_path)["holder"] == holder

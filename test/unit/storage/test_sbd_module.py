@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from documents import changed, document
+from hadb_core.effects import block, sbd_lun, watchdog
 from hadb_core.errors import Refused
 from hadb_core.storage import sbd
 from support import load, offered
@@ -28,6 +29,10 @@ class Node:
         self.lun.write_bytes(bytes(4096))
         monkeypatch.setattr(sbd, "CONFIG", str(self.config))
         monkeypatch.setattr(sbd, "_MAPS", f"{folder}/")
+        monkeypatch.setattr(sbd_lun, "UNCACHED", 0)
+        monkeypatch.setattr(watchdog, "ROOT", folder)
+        monkeypatch.setattr(block, "paths", lambda *_: {})
+        self.mailbox = "clear\t"
         salt = {
             "cmd.run_all": self._run,
             "hadb.document": lambda: self.site,
@@ -57,6 +62,8 @@ class Node:
             out = f"MainPID=0\nActiveState={state}\nUnitFileState=enabled\nActiveEnterTimestampMonotonic=0"
         elif "create" in argv:
             self.lun.write_bytes(METADATA)
+        elif "list" in argv:
+            out = f"0\tdb2\t{self.mailbox}\n1\tdb1\tclear\t\n"
         elif "systemd-run" in argv:
             code = int(not self.starts)
             self.active |= {"sbd.service"} if self.starts else set()
@@ -118,6 +125,13 @@ def test_the_settings_of_an_adopted_pair_are_kept(node):
     node.config.write_text(own)
     node.agree()
     assert node.config.with_name("sbd.before-hadb").read_text() == own
+
+
+def test_a_ping_that_nobody_answers_fails_although_sbd_exits_with_0(node):
+    node.agree()
+    node.mailbox = "test\tdb1"
+    with pytest.raises(Refused, match="db2 has not read its SBD mailbox"):
+        node.module.ping("db2")
 
 
 def test_a_node_is_reset_only_by_its_name(node):

@@ -8,6 +8,7 @@ import pytest
 from inline_snapshot import snapshot
 from storage_shapes import ONE, TWO, nodes, partitioned, refusal
 
+from hadb_core import timeouts
 from hadb_core.errors import Invalid, Refused
 from hadb_core.storage import lvm_config, multipath_config
 from refusal import refused
@@ -123,7 +124,7 @@ def test_multipath_gets_exactly_the_listed_luns_and_never_queues_for_ever():
 
 
 def test_a_node_without_paths_sees_errors_within_half_a_minute():
-    assert multipath_config.error_bound(SETTINGS, transport=10) == 30
+    assert timeouts.error_bound(SETTINGS, detection=10) == 30
 
 
 def test_refuses_to_take_multipath_from_a_lun_that_this_host_uses():
@@ -271,7 +272,7 @@ def test_a_map_that_nothing_is_built_on_may_be_left_out():
 
 
 def test_the_bound_until_errors_is_the_sum_of_all_waits():
-    assert multipath_config.error_bound(
+    assert timeouts.error_bound(
         {"polling_interval": 3, "no_path_retry": 4, "fast_io_fail_tmo": 50}, 1000
     ) == (1000 + 50 + 3 + 3 * 4)
 

@@ -7,7 +7,8 @@ def status(document):
     """Return a healthy node's answer."""
     if not (wanted := sbd.wanted(document)):
         return {"wwid": ""}
-    header = {"timeout": wanted.timeout, "msgwait": wanted.msgwait, "slots": list(wanted.nodes)}
+    header = {"timeout": 20, "msgwait": 40, "slots": list(wanted.nodes)}
     daemon = {"running": True, "corosync": True, "configured": True, "other_device": "", "own_watchdog": ""}
-    watchdog = {"software": False, "nowayout": False, "holder": ""}
+    daemon |= {"watchdog_in_use": True, "path_failover": 15, "write_error": ""}
+    watchdog = {"no_reset": "", "software": False, "nowayout": False, "holder": ""}
     return {"wwid": wanted.wwid, **daemon, "watchdog": watchdog, "lun": {"header": header, "content": []}}
