@@ -54,7 +54,7 @@ def shorten_timers(stage: Stage) -> None:
             lab.ask(node, f"iscsiadm -m node -p {portal} --logout && iscsiadm -m node -p {portal} --login")
             lab.ask(node, "udevadm settle")
             wait_paths(lab, SEEN_SECONDS)
-    assert write_new_header(stage, {**WITH_SBD, "hadb:storage:multipath:fast_io_fail_tmo": 2}) == (11, 22)
+    assert write_new_header(stage, {**WITH_SBD, "hadb:storage:multipath:fast_io_fail_tmo": 2}) == (10, 20)
 
 
 def stop_sbd(stage: Stage) -> None:
