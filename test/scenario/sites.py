@@ -71,6 +71,10 @@ class Site:
     finished: Callable[[Lab], None] = lambda _lab: None
     checked: Callable[[Lab], None] = lambda _lab: None
 
+    def rules_out(self, scenario: Scenario) -> list[str]:
+        """Return the keys of its pillar with which a scenario's fault has another outcome."""
+        return [key for key in scenario.not_with if key in self.pillar]
+
 
 @dataclass(frozen=True)
 class Played:

@@ -26,8 +26,8 @@ _SCENARIOS = (*scenarios.ALL, *sites.chosen().more)
 def test_invariants_hold(
     scenario: Scenario, converged: Lab, session: Session, record: Callable[[Result], None]
 ) -> None:
-    if features := sites.chosen().pillar.keys() & set(scenario.not_with):
-        pytest.skip(f"the fault has another outcome with {', '.join(sorted(features))}")
+    if features := sites.chosen().rules_out(scenario):
+        pytest.skip(f"the fault has another outcome with {', '.join(features)}")
     # Until the verdict is known: whatever ends this test, the next one starts from the snapshot.
     session.touched()
     ask = partial(causes.ask, converged, scenario.name) if scenarios.EVERYTHING else None

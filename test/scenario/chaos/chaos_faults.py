@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scenario import sites
 from scenario.chaos.chaos_plan import Table
 from scenario.chaos.chaos_rules import (
     ACTIVE,
@@ -141,4 +142,5 @@ FAULTS = (
           loses=frozenset({"hb1", "hb2", PASSIVE}), traits=frozenset({SPLITS})),
     *WORK,
 )  # fmt: skip
-TABLE = Table(tuple((scenario, WEIGHTS.get(scenario.name, 1.0)) for scenario in scenarios.ALL), FAULTS)
+_ON_THIS_SITE = [scenario for scenario in scenarios.ALL if not sites.chosen().rules_out(scenario)]
+TABLE = Table(tuple((scenario, WEIGHTS.get(scenario.name, 1.0)) for scenario in _ON_THIS_SITE), FAULTS)

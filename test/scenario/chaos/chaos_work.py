@@ -40,7 +40,7 @@ def _meanwhile(*words: str) -> Harm:
     return harm
 
 
-_apply = _meanwhile("salt", "*", "state.apply", "hadb")
+_apply = _meanwhile("salt", "db*", "state.apply", "hadb")
 
 
 @contextmanager

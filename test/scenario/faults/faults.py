@@ -90,8 +90,10 @@ def freeze_active(stage: Stage) -> None:
 def cut_one_cable(stage: Stage) -> None:
     """One heartbeat cable is cut: the other carries the cluster."""
     stage.lab.verb("cut", "hb1")
-    until(lambda: "disconnected" in stage.lab.ask(stage.active, "corosync-cfgtool -s").stdout, SEEN_SECONDS,
-          "Corosync does not see that the cable is cut", POLL)  # fmt: skip
+    # A bond hides it from Corosync.
+    if stage.lab.pillar["heartbeat"].get("mode") != "bond":
+        until(lambda: "disconnected" in stage.lab.ask(stage.active, "corosync-cfgtool -s").stdout, SEEN_SECONDS,
+              "Corosync does not see that the cable is cut", POLL)  # fmt: skip
     stage.watch(CALM)
 
 

@@ -186,6 +186,6 @@ SCENARIOS = (
     Scenario("clients of both lost", lose_all_clients, budget=_AWAY + FAILOVER, explained=DEVICES, cases=("N6",), eyes="san1"),
     Scenario("virtual address taken by a third machine", take_address, budget=2 * FAILOVER, cases=("N7",), tier="nightly"),
     Scenario("packets of the last heartbeat cable lost", lose_packets_of_the_last_cable, cases=("N4",)),
-    Scenario("long packets of a heartbeat cable lost", lose_long_packets, cases=("N8",)),
+    Scenario("long packets of a heartbeat cable lost", lose_long_packets, cases=("N8",), not_with=("hadb:heartbeat",)),
     Scenario("announcement of the address lost", lose_announcement, budget=FAILOVER, cases=("N10",)),
 )  # fmt: skip

@@ -241,6 +241,7 @@ SCENARIOS = tuple(
         fencing_fails=("active", "passive") if way.stuck else ("active",),
         budget=FAILOVER if way in HARMLESS else COLD_START,
         explained=RESOURCES,
+        not_with=("hadb:heartbeat",) if "hb1" in way.cuts else (),
     )
     for way in (*WAYS, *HARMLESS)
 )
