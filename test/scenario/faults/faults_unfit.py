@@ -68,6 +68,8 @@ class Way:
         Waits until the takeover can be judged; nothing: it succeeds.
     stuck
         Pacemaker cannot stop there what it has tried to start, so the other node fences this one when it is back.
+    not_with
+        As in a scenario.
     """
 
     name: str
@@ -77,6 +79,7 @@ class Way:
     cuts: tuple[str, ...] = ()
     ends: Callable[[Stage], None] | None = _fenced
     stuck: bool = False
+    not_with: tuple[str, ...] = ()
 
 
 def edited(name: str, told: str, file: str, edit: str) -> Way:
@@ -118,8 +121,10 @@ WAYS = (
     Way("in maintenance", "in maintenance", "crm node maintenance {passive}", "crm node ready {passive}"),
     Way("without Pacemaker", "not in the cluster|Pacemaker does not run", "systemctl stop pacemaker", "systemctl start pacemaker",
         ends=_gone),
-    Way("fencing stopped", "fence-{active}", "crm resource stop fence-{active}", "crm resource start fence-{active}", ends=_not_fenced),
-    Way("the other BMC out of reach", "fence-{active}", mend=_CLEANUP, cuts=("bmc {active}",), ends=_not_fenced),
+    Way("fencing stopped", "fence-{active}", "crm resource stop fence-{active}", "crm resource start fence-{active}", ends=_not_fenced,
+        not_with=("hadb:fencing:sbd",)),
+    Way("the other BMC out of reach", "fence-{active}", mend=_CLEANUP, cuts=("bmc {active}",), ends=_not_fenced,
+        not_with=("hadb:fencing:sbd",)),
     Way("without the array", "LUN", cuts=("san1 {passive}", "san2 {passive}")),
     edited("a filter hides the LUNs", "volume group .* is not seen", "/etc/lvm/lvmlocal.conf", _HIDE),
     Way("something else is mounted", "is mounted at", "mount -t tmpfs unfit /dbmnt", "umount /dbmnt"),
@@ -140,7 +145,7 @@ WAYS = (
     _unfenceable("the BMC has another password", "fence-{active}", "/etc/hadb/bmc/{bmc}", "echo another >{0}"),
 )  # fmt: skip
 HARMLESS = (
-    Way("a cable cut", "link 0", cuts=("hb1",), ends=None),
+    Way("a cable cut", "link 0", cuts=("hb1",), ends=None, not_with=("hadb:heartbeat",)),
     Way("a path dead", "paths?", cuts=("san1 {passive}",), ends=None),
     _zoned(),
 )  # fmt: skip
@@ -241,7 +246,7 @@ SCENARIOS = tuple(
         fencing_fails=("active", "passive") if way.stuck else ("active",),
         budget=FAILOVER if way in HARMLESS else COLD_START,
         explained=RESOURCES,
-        not_with=("hadb:heartbeat",) if "hb1" in way.cuts else (),
+        not_with=way.not_with,
     )
     for way in (*WAYS, *HARMLESS)
 )
