@@ -14,6 +14,7 @@ from hadb_core.process import directly
 from hadb_core.status import forecast
 
 _AGAIN = 5  # s until multipath is told the same once more
+_ASKING = 3  # s before `failover_after` at which the cluster is asked, so that clients do not wait for its answers too
 
 
 class LunRelease:
@@ -21,7 +22,7 @@ class LunRelease:
 
     def __init__(self, node: Node, disks: Disks) -> None:
         self._node, self._disks = node, disks
-        self._storage = judge.Storage(node.failover_after)
+        self._storage = judge.Storage(max(node.failover_after - _ASKING, 1) if node.failover_after else 0)
         self._is_alone = False
         self._logged = ""
 
@@ -38,10 +39,13 @@ class LunRelease:
             # Nothing is to be ridden out here, and every LVM command would hang.
             self._disks.queue(not self._storage.after)
         elif self._is_alone and self._disks.is_hopeless():
+            due = self._node.now + self._node.failover_after - self._disks.stalled
             if why_not := obstacle(self._node):
                 self._log(f"only this node has lost its LUNs, but it waits for them: {why_not}")
-            # Asking has taken time, in which the paths may have returned.
-            elif self._is_alone and self._disks.stalled >= TOLD:
+                return
+            time.sleep(max(0, due - self._node.now))
+            # The paths may have returned meanwhile.
+            if self._is_alone and self._disks.stalled >= TOLD:
                 self._log(f"only this node has lost its LUNs: leaving the database to {self._node.other}")
                 self._disks.give_up()
                 time.sleep(_AGAIN)

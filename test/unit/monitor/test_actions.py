@@ -42,6 +42,20 @@ def test_luns_are_given_up_where_the_peer_can_take_over(stalled):
     assert stalled.gives_up()
 
 
+@pytest.mark.parametrize(("stalled_then", "is_given_up"), [(18, True), (0, False)])
+def test_the_cluster_is_asked_early_but_the_paths_get_all_their_time(
+    stalled, monkeypatch, stalled_then, is_given_up
+):
+    stalled.disks.stalled, waits = 15, []
+
+    def sleep(seconds):
+        waits.append((seconds, stalled.disks.given_up))
+        stalled.disks.stalled = stalled_then
+
+    monkeypatch.setattr(release.time, "sleep", sleep)
+    assert (stalled.gives_up(), waits[0]) == (is_given_up, (3, False))
+
+
 def test_luns_are_kept_while_linux_may_still_try_another_path(stalled):
     stalled.disks.is_hopeless = lambda: False
     assert not stalled.gives_up()
