@@ -90,10 +90,9 @@ def power_limits(fencing: Mapping[str, Any]) -> dict[str, int]:
 
 def pill_limits(document: Document) -> dict[str, int]:
     """Return Pacemaker's time limits, by action, for SBD. They fit any header, which the pillar does not know."""
-    # A command hangs with an array that pauses. Pacemaker tries again only where most of the time is left.
-    commands = _STORAGE_COMMANDS + 2 * document["storage"]["max_pause"]
+    commands = _STORAGE_COMMANDS + document["storage"]["max_pause"]
     off = 2 * document["fencing"]["delay"] + commands + _LONGEST_MSGWAIT
-    return {"reboot": off, "off": off, "monitor": commands}
+    return {"reboot": off, "off": off, "monitor": MONITOR}
 
 
 def device_timeout_ms(device: Mapping[str, Any]) -> int:

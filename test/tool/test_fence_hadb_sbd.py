@@ -42,7 +42,8 @@ ACTIVE = {"database_mount": "/proc"}
         (ACTIVE, {"OWN": "reset"}, "clear", [], "has a poison pill itself"),
         (ACTIVE, {"PROTECTED": "1"}, "clear", [], "cannot be read back"),
         ({**ACTIVE, "nodename": "db3"}, {"PROTECTED": "1"}, "clear", [], "db3 has no slot"),
-        ({"action": "monitor"}, {}, "clear", [], ""),
+        ({"action": "monitor", "devices": "mailbox"}, {}, "clear", [], ""),
+        ({"action": "monitor"}, {}, "clear", [], "lun is missing"),
     ],
 )
 def test_a_pill(tmp_path, options, world, mailbox, waits, error):

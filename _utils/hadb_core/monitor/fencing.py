@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import math
 import time
+import xml.etree.ElementTree as ET
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -12,10 +13,11 @@ from typing import Any
 from hadb_core import files
 from hadb_core.checks import sbd
 from hadb_core.effects import cluster
-from hadb_core.errors import HadbError
+from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.monitor import reach
 from hadb_core.monitor.node import Node
 from hadb_core.pacemaker import cib_holds
+from hadb_core.pacemaker.cib_objections import parameters
 from hadb_core.process import directly, run
 from hadb_core.status import headline
 
@@ -55,24 +57,27 @@ class FenceTest:
             time.sleep(1)
 
     def _can_fence(self) -> bool:
-        state, target = cluster.status(directly), self._node.other
-        levels = cluster.cib(directly).iterfind(f"configuration/fencing-topology/*[@target='{target}']")
+        state, cib, target = cluster.status(directly), cluster.cib(directly), self._node.other
+        levels = cib.iterfind(f"configuration/fencing-topology/*[@target='{target}']")
         ways = [level.get("devices", "").split(",") for level in levels]
         ways = ways or [[device] for device in headline.fences(state, target)]
-        return any(all(self._answers(device, state) for device in way) for way in ways)
+        return any(all(self._answers(device, state, cib) for device in way) for way in ways)
 
-    def _answers(self, device: str, state: Mapping[str, Any]) -> bool:
-        resource = state["resources"].get(device)
-        if not resource or not resource["active"] or resource["failed"]:
+    def _answers(self, device: str, state: Mapping[str, Any], cib: ET.Element) -> bool:
+        resource, primitive = state["resources"].get(device), cib.find(f".//primitive[@id='{device}']")
+        if primitive is None or not resource or not resource["active"] or resource["failed"]:
             return False
-        # The device's own monitor only reads.
-        if device == f"fence-{self._node.other}-sbd" and any(sbd.lun(self._node)):
+        # Its agent's monitor leaves the LUN to this check.
+        if device == f"fence-{self._node.other}-sbd":
+            return not any(sbd.lun(self._node))
+        # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
+        options = {**parameters(primitive), "action": "monitor"}
+        stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))
+        try:
+            run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT)
+        except CommandFailed:
             return False
-        # The fencer tries a device only on the node where it is started.
-        if resource["node"] != self._node.name:
-            return True
-        argv = ["stonith_admin", f"--query={device}", f"--timeout={_TEST_TIMEOUT}"]
-        return run(directly, argv, answers=range(256), timeout=2 * _TEST_TIMEOUT).code == 0
+        return True
 
 
 def finish_reboot(node: Node) -> None:

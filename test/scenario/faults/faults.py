@@ -28,7 +28,6 @@ WAKE = """mariadb --skip-ssl --skip-column-names --execute "SELECT CONCAT('KILL 
     FROM information_schema.processlist WHERE state = 'User sleep'" | mariadb --skip-ssl --force || true"""
 # The fencing devices, each named after its target.
 DEVICES = ("fence-db1", "fence-db2")
-PILLS = tuple(f"{name}-sbd" for name in DEVICES)
 # All: what was under way when Pacemaker's own daemons died may count as failed, whosever it was.
 RESOURCES = ("db-lvm", "db-fs", "vip-glance", "vip-nova", "db-server", *DEVICES)
 # Takes all of a filesystem but a little at once, and then the rest; `{0}` is its mount point, `{1}` the file.

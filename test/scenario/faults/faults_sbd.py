@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 
-from scenario.faults.faults import CALM, DEVICES, LOST_PATH, PILLS, POLL, SEEN_SECONDS
+from scenario.faults.faults import CALM, DEVICES, LOST_PATH, POLL, SEEN_SECONDS
 from scenario.faults.faults_fencing import lose_both
 from scenario.faults.faults_patience import pause_array
 from scenario.formula import pillars
@@ -21,7 +21,6 @@ from scenario.wait import until
 KEY = "hadb:fencing:sbd"
 SPARE = "360014052000000000000000000000000"
 WITH_SBD = {KEY: {"wwid": SPARE, "watchdog": "softdog"}}
-EVERY_DEVICE = (*DEVICES, *PILLS)
 # Seconds without service when node and BMC lose their power, with open-iscsi's own timers.
 STOCK_OUTAGE = 65.0
 _SLOW_BMC = "14"
@@ -146,16 +145,16 @@ def _write_protected(stage: Stage) -> Iterator[None]:
 
 _ACTIVE, _PASSIVE = ("active",), ("passive",)
 PLUG_PULLED = Scenario("sbd, plug pulled", lose_both, fenced=_ACTIVE, fencing_fails=_ACTIVE, budget=STOCK_OUTAGE,
-                       explained=EVERY_DEVICE, cases=("F7",))  # fmt: skip
+                       explained=DEVICES, cases=("F7",))  # fmt: skip
 # `refused`: no BMC has cut the power of the node that is fenced.
 SPLIT = Scenario("sbd, split without bmcs", split_without_bmcs, fenced=_PASSIVE, refused=_PASSIVE,
-                 fencing_fails=_PASSIVE, explained=EVERY_DEVICE, cases=("F5",))  # fmt: skip
+                 fencing_fails=_PASSIVE, explained=DEVICES, cases=("F5",))  # fmt: skip
 PASSIVE_ISOLATED = Scenario("sbd, passive loses all ethernet", isolate_passive, fenced=_PASSIVE,
-                            explained=EVERY_DEVICE, eyes="san1", cases=("F5",))  # fmt: skip
+                            explained=DEVICES, eyes="san1", cases=("F5",))  # fmt: skip
 ACTIVE_ISOLATED = Scenario("sbd, active loses all ethernet", isolate_active, fenced=_ACTIVE, budget=FAILOVER,
-                           explained=EVERY_DEVICE, eyes="san1", cases=("F5",))  # fmt: skip
+                           explained=DEVICES, eyes="san1", cases=("F5",))  # fmt: skip
 PATH_LOST_ALONE = Scenario("sbd, last node loses a path", lose_a_path_alone, budget=LOST_PATH, cases=("S6",))
-PROTECTED = Scenario("sbd, lun write-protected", protect_lun, fencing_fails=_PASSIVE, explained=EVERY_DEVICE)
+PROTECTED = Scenario("sbd, lun write-protected", protect_lun, fencing_fails=_PASSIVE, explained=DEVICES)
 # For the site with everything on.
 SCENARIOS = (
     Scenario("sbd and quorum device, array pauses", partial(pause_array, seconds=25.0), budget=65.0, cases=("S4",)),

@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 
 from hadblab.errors import LabError
 from scenario.faults import dm_table
-from scenario.faults.faults import CALM, LOST_ARRAY, PIDS, PILLS, POLL, SEEN_SECONDS, cut_all_paths
+from scenario.faults.faults import CALM, LOST_ARRAY, PIDS, POLL, SEEN_SECONDS, cut_all_paths
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage, bad_paths, forget
 from scenario.wait import until
@@ -63,7 +63,7 @@ def cut_paths_of_both(stage: Stage) -> None:
     lab = stage.lab
     for network in ("san1", "san2"):
         lab.verb("cut", network)
-    # With SBD the fenced node starts Pacemaker only when it has the array again.
+    # With SBD the fenced node joins only when it has the array again.
     trying = [stage.passive] if "sbd" in lab.pillar["fencing"] else lab.nodes
     for reason in stage.wait_refused("db-lvm", trying, _BOTH_REFUSE):
         assert "cannot be read" in reason, reason
@@ -203,7 +203,7 @@ SCENARIOS = (
              cases=("S1",), explained=("db-server",)),
     Scenario("all storage paths of the passive lost", cut_paths_of_passive, cases=("S2",)),
     Scenario("both lose the array", cut_paths_of_both, fenced=("active",), budget=_WITHOUT_ARRAY, cases=("S3",),
-             explained=("db-lvm", "db-fs", "db-server", *PILLS)),
+             explained=("db-lvm", "db-fs", "db-server")),
     Scenario("array hangs for a moment", hang_array, budget=30.0, cases=("S4",), tier="nightly"),
     Scenario("array slow", slow_array, budget=30.0, cases=("S4",)),
     Scenario("some blocks broken", break_blocks, perhaps=("active",), budget=FAILOVER, cases=("S5",),

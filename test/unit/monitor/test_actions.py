@@ -113,7 +113,7 @@ def test_fencing_is_proven_only_by_a_device_that_answers_and_only_for_seconds(no
     assert test.is_proven
     node.now += 10
     assert not test.is_proven
-    cluster.failing.add("stonith_admin")
+    cluster.failing.add("fence_ipmilan")
     assert not after_fence_test(node, monkeypatch).is_proven
 
 

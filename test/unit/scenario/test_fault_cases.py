@@ -12,7 +12,7 @@ import scenario
 from scenario import sites
 from scenario.faults import scenarios
 from scenario.faults.fault_cases import CASES, TESTS, coverage, key_of, report, verdicts_of
-from scenario.faults.faults import PILLS, RESOURCES
+from scenario.faults.faults import RESOURCES
 from scenario.lab import Lab
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN
 
@@ -63,7 +63,7 @@ def test_scenario_names_parts_and_resources_that_there_are(one) -> None:
     assert not set(one.fenced) & set(one.perhaps)
     assert set(one.fencing_fails) <= {*one.fenced, *one.perhaps}
     assert set(one.refused) <= set(one.fenced)
-    assert set(one.explained) <= {*RESOURCES, *PILLS}
+    assert set(one.explained) <= set(RESOURCES)
     assert one.budget > 0
 
 
