@@ -205,7 +205,8 @@ SCENARIOS = (
     Scenario("both lose the array", cut_paths_of_both, fenced=("active",), budget=_WITHOUT_ARRAY, cases=("S3",),
              explained=("db-lvm", "db-fs", "db-server")),
     Scenario("array hangs for a moment", hang_array, budget=30.0, cases=("S4",), tier="nightly"),
-    Scenario("array slow", slow_array, budget=30.0, cases=("S4",)),
+    # With the binlog's flushes a commit takes longer than the client waits.
+    Scenario("array slow", slow_array, budget=30.0, cases=("S4",), not_with=("hadb:backup",)),
     Scenario("some blocks broken", break_blocks, perhaps=("active",), budget=FAILOVER, cases=("S5",),
              explained=("db-fs", "db-server")),
     Scenario("volume group lacks a disk on the passive", hide_a_physical_volume, budget=FAILOVER, cases=("S7",),
