@@ -69,7 +69,7 @@ class FenceTest:
             return False
         # Its agent's monitor leaves the LUN to this check.
         if device == f"fence-{self._node.other}-sbd":
-            return not any(sbd.lun(self._node))
+            return not any((*sbd.daemon(self._node), *sbd.lun(self._node)))
         # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
         options = {**parameters(primitive), "action": "monitor"}
         stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))

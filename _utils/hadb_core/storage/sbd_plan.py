@@ -26,8 +26,12 @@ _NAME_SOFTDOG = f"write `watchdog: softdog` under {KEY} (docs/howto/sbd.md says 
 def refusals(sbd: Wanted, both: Mapping[str, Seen]) -> list[Finding]:
     """Return all that stops a run. Unsafe timeouts that a cluster has already are left to the status."""
     found = [one for node, seen in both.items() for one in obstacles(node, sbd, seen)]
-    is_new = both and all("lun" in seen and not (seen["wwid"] or seen["running"]) for seen in both.values())
-    return [*found, *(_of_timeouts(sbd, both) if is_new else ())]
+    if not both or any("lun" not in seen or seen["wwid"] for seen in both.values()):
+        return found
+    # Of a site's own SBD, an adoption refuses only what could give the volume two writers.
+    is_adopted = any(seen["running"] for seen in both.values())
+    rules = [one for one in timeouts.OF_SBD if one.outer == "msgwait" or not is_adopted]
+    return [*found, *_of_timeouts(sbd, both, rules)]
 
 
 def obstacles(node: str, sbd: Wanted, seen: Seen) -> list[Finding]:
@@ -143,10 +147,12 @@ def _header(nodes: Collection[Seen]) -> Mapping[str, Any] | None:
     return next((seen["lun"]["header"] for seen in nodes if seen["lun"] and seen["lun"]["header"]), None)
 
 
-def _of_timeouts(sbd: Wanted, both: Mapping[str, Seen]) -> Iterator[Finding]:
+def _of_timeouts(
+    sbd: Wanted, both: Mapping[str, Seen], rules: list[timeouts.Inequality]
+) -> Iterator[Finding]:
     header = _header(both.values()) or new_header(sbd, both.values())
     timers = with_header(measured(sbd.timers, both.values()), header)
-    for one in timeouts.violated(timeouts.OF_SBD, timers):
+    for one in timeouts.violated(rules, timers):
         yield Finding("cluster", CODE, "", one.found, one.remedy)
     for node, seen in both.items():
         limits = seen["watchdog"] or {}

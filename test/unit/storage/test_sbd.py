@@ -88,6 +88,13 @@ def test_what_is_unsafe_is_refused_unless_the_cluster_has_it_already(given, seen
     assert steps(wanted, running, replaced) == [("arm", "db2")]
 
 
+def test_an_adoption_refuses_only_a_header_that_could_destroy_the_data():
+    own = {**ARMED, **ISCSI, "wwid": "", "configured": False}
+    assert steps(WANTED, own, own) == [("arm", "db1"), ("arm", "db2")]
+    with pytest.raises(HadbError, match="could count as fenced before it is reset"):
+        steps(WANTED, own | lun(timeout=18), own | lun(timeout=18))
+
+
 def test_only_a_file_that_hadb_has_written_is_taken_off():
     assert sbd.configured_wwid(sbd.config(WANTED)) == WWID
     assert sbd.configured_wwid(sbd.SWITCHED_OFF) == ""
