@@ -33,6 +33,7 @@ UNDER_LOAD = {
 ONE_WRITER = {
     "server hung": ("hung server", "Open transactions fail."),
     "sbd, plug pulled": ("node and BMC lose power, with SBD", "As in a power cut."),
+    "sbd, plug pulled, short timers": ("the same, with short iSCSI timers", "The same."),
     "bmc and power of the active lost together": ("node and BMC lose power, with reservations", "As in a power cut."),
     "all storage paths of the active lost": ("the active node loses its LUNs", "Commits stall, then a failover."),
     "clients of the active lost": ("the active node loses the client network", "No answer, then a switchover."),

@@ -103,7 +103,10 @@ def record(say: Callable[[str], None], code: str) -> Callable[[Result], None]:
     """Take a scenario's result into the table, and say it at once."""
 
     def take(result: Result) -> None:
-        _played.append(replace(result, commit=code))
+        # Results are kept by name, and another site's must not replace those of the lab's own.
+        site = sites.chosen()
+        name = result.name if site is sites.SITES[0] else f"{result.name}, on the site {site.name}"
+        _played.append(replace(result, name=name, commit=code))
         results.write(_played)
         say(result.line)
 
