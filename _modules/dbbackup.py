@@ -22,6 +22,7 @@ from hadb_core.backup import (
     making,
     manifest,
     recovery,
+    room,
     settings,
     share,
     staging,
@@ -41,6 +42,7 @@ def __virtual__() -> str:
 
 
 @arguments.checked
+@share.errors_as_messages()
 def make(
     directory: str,
     keep: int = 7,
@@ -149,8 +151,8 @@ def prove(path: str, config: str = CONFIG) -> bool:
     except (OSError, ValueError) as error:
         raise manifest.Damaged(f"{path} is no backup: {error}") from None
     with files.scratch(draft) as copy:
-        share.refuse_full(copy, sum(files.sizes(backup)), "free space there")
-        with staging.opened(run_all, backup, copy, config, teller(__salt__, False)):
+        room.Disk(copy).require(room.length(backup))
+        with staging.opened(run_all, backup, room.Disk(copy), config, teller(__salt__, False)):
             return True
 
 

@@ -6,7 +6,18 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.backup import manifest, recovery, restic, settings, share, side, staging, timelines, trial
+from hadb_core.backup import (
+    fetching,
+    manifest,
+    recovery,
+    restic,
+    settings,
+    share,
+    side,
+    staging,
+    timelines,
+    trial,
+)
 from hadb_core.backup import offsite as remote
 from hadb_core.backup.progress import teller
 from hadb_core.backup.settings import CONFIG, DATADIR
@@ -20,6 +31,7 @@ def __virtual__() -> str:
 
 
 @arguments.checked
+@share.errors_as_messages()
 def copy(
     directory: str,
     name: str = "",
@@ -76,6 +88,7 @@ def copy(
 
 
 @arguments.checked
+@share.errors_as_messages()
 def offsite(test: bool = False) -> dict[str, Any]:
     """Copy this cluster's backups and binlogs to its restic repository. Call it on the node that has the volume.
 
@@ -95,11 +108,12 @@ def offsite(test: bool = False) -> dict[str, Any]:
         done = {}
         if not test:
             able = recovery.of(__salt__["cmd.run_all"], site.directory, site.datadir, note=False)
-            done = {"saved": remote.send(repository, able)}
+            done = {"saved": remote.send(repository, able, by_hand=True)}
         return {**done, "snapshots": {one.id: remote.line(one) for one in repository.snapshots()}}
 
 
 @arguments.checked
+@share.errors_as_messages()
 def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dict[str, Any]:
     """Add to the backup directory what a snapshot in the restic repository has and it lacks.
 
@@ -109,6 +123,7 @@ def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dic
         As for ``dbbackup.restore``.
 
     Returns the ``snapshot`` in words, and ``backups``: those that were fetched.
+    A dry run has ``bytes`` and ``warnings`` too.
 
     CLI Example:
 
@@ -120,8 +135,8 @@ def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dic
     with restic.opened(site.cluster) as repository:
         directory = share.catalog(site.directory).directory
         chosen = remote.chosen(repository.snapshots(), str(snapshot), repository.remote.repository)
-        backups = []
-        if not test:
-            turn.take(Path(settings.LOCK), within=0)
-            backups = remote.fetch(repository, chosen, directory, teller(__salt__, progress))
-    return {"snapshot": f"{chosen.id} ({remote.line(chosen)})", "backups": backups}
+        job, named = fetching.Fetch(repository, chosen, directory), f"{chosen.id} ({remote.line(chosen)})"
+        if test:
+            return {"snapshot": named, "backups": [], "bytes": job.size(), "warnings": job.shortage()}
+        turn.take(Path(fetching.LOCK), within=0)
+        return {"snapshot": named, "backups": job.carry_out(teller(__salt__, progress))}

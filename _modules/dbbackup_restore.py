@@ -9,12 +9,15 @@ from typing import Any
 
 from hadb_core import arguments, files
 from hadb_core.backup import (
-    dumps,
+    events,
     exchange,
     instance,
     making,
     manifest,
     recovery,
+    replacement,
+    room,
+    safety,
     settings,
     share,
     single,
@@ -26,7 +29,7 @@ from hadb_core.backup import (
 from hadb_core.backup.progress import teller
 from hadb_core.backup.settings import CONFIG, DATADIR, SOCKET
 from hadb_core.database import db_content, db_datadir
-from hadb_core.effects import turn
+from hadb_core.effects import turn, unfinished
 from hadb_core.errors import HadbError, Refused
 
 __virtualname__ = "dbbackup"
@@ -37,6 +40,7 @@ def __virtual__() -> str:
 
 
 @arguments.checked
+@share.errors_as_messages()
 def restore(
     directory: str,
     name: str = "",
@@ -104,6 +108,7 @@ def restore(
 
 
 @arguments.checked
+@share.errors_as_messages()
 def undo(
     directory: str,
     datadir: str = DATADIR,
@@ -111,13 +116,17 @@ def undo(
     socket: str = SOCKET,
     test: bool = False,
     dump: str = "",
+    allow_damaged: bool = False,
 ) -> dict[str, Any]:
     """Bring back the data that the last whole restore has put aside. Called again, it undoes that.
 
     directory, datadir, mount_point, socket, test
         As for :func:`restore`.
     dump
-        Instead load this file, in which :func:`restore_database` has saved databases.
+        Instead load this file, in which :func:`restore_database` has saved databases. If it is incomplete, this
+        loads what it has, and fails with what it lacks.
+    allow_damaged
+        As for :func:`restore_database`.
 
     Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime`` and ``warnings``.
 
@@ -130,12 +139,7 @@ def undo(
     run_all = __salt__["cmd.run_all"]
     turn.take(Path(settings.LOCK), within=0)
     if dump:
-        _refuse_stopped(socket)
-        place = share.catalog(directory).directory
-        saved = single.saved_dump(place, str(dump))
-        back = single.Replacement(run_all, socket, place, dumps.read(saved))
-        old = {} if test else {"old": back.carry_out(teller(__salt__, False))}
-        return {"name": str(saved), **old, "warnings": back.warnings}
+        return _undo_databases(share.catalog(directory).directory, str(dump), socket, allow_damaged, test)
     server = _server(datadir, mount_point, socket)
     # The way back does not depend on the share.
     able = recovery.Recovery(
@@ -151,6 +155,7 @@ def undo(
 
 
 @arguments.checked
+@share.errors_as_messages()
 def restore_database(
     directory: str,
     database: str | list[str],
@@ -161,6 +166,7 @@ def restore_database(
     test: bool = False,
     progress: bool = False,
     until: str = "",
+    allow_damaged: bool = False,
 ) -> dict[str, Any]:
     """Restore one database or several, on the node where the server runs; all others stay as they are.
 
@@ -170,6 +176,8 @@ def restore_database(
         Its name; several as a list, or with commas.
     replace
         Also where they have tables. They are dumped to a file beside the backups first.
+    allow_damaged
+        Also where damaged tables keep that dump from being complete.
 
     Returns what :func:`restore` does; ``old`` is that file, or ``""``.
 
@@ -198,10 +206,12 @@ def restore_database(
         there = backup.about.get("databases", databases)
         if not route.segments:
             single.refuse_absent(backup.name, databases, there)
+            single.refuse_half_loaded(backup, databases)
         warnings[:] = _consent({name: here[name] for name in databases if name in here}, replace, test)
         # The working copy goes where there is more room for it.
         copy = max(draft / "copy", Path(db_datadir.partial_of(server["datadir"])), key=files.room)
-        share.refuse_full(copy.parent, staging.size_of(route) + staging.redo_size(config), staging.FREE_SPACE)
+        disk = room.Disk(copy, staging.FREE_SPACE)
+        disk.require(staging.size_of(place, route, config))
         if test:
             manifest.verify(place / backup.name)
             warnings.extend(
@@ -210,25 +220,43 @@ def restore_database(
             return
         with (
             files.scratch(copy),
-            staging.replayed(
-                run_all, place / backup.name, route, copy, config, staging.FREE_SPACE, tell
-            ) as replay,
+            staging.replayed(run_all, place / backup.name, route, disk, config, tell) as replay,
         ):
-            warnings.extend(replay.finish())
+            warnings.extend([*replay.finish(), *events.disable_overdue(run_all, databases)])
             tell(
                 f"Dumping {', '.join(databases)} from backup {backup.name} ({backup.origin}) and trying the dump"
             )
             source = f"{backup.name} with its binlogs" if goal else backup.name
-            extracted = single.extract(run_all, source, databases, draft / "database.sql")
+            extracted = single.extract(run_all, source, databases, draft / "database.sql", disk)
 
     if test:
-        return able.report(able.choose(str(name), goal, accept), goal, warnings)
+        route, job = able.choose(str(name), goal, accept), replacement.Replacement(run_all, socket, databases)
+        job.estimate(single.estimate(place / route.backup.name, databases))
+        return able.report(route, goal, warnings + job.warnings)
     with files.scratch(draft):
-        route = able.choose(str(name), goal, accept)
-        job = single.Replacement(run_all, socket, place, extracted.dump)
-        job.refuse_full(extracted.size)
-        old = job.carry_out(tell)
+        route, job = able.choose(str(name), goal, accept), replacement.Replacement(run_all, socket, databases)
+        old = job.carry_out(extracted.dump, draft, allow_damaged, tell)
     return {**able.report(route, goal, warnings + extracted.warnings + job.warnings), "old": old}
+
+
+def _undo_databases(place: Path, name: str, socket: str, allow_damaged: bool, test: bool) -> dict[str, Any]:
+    run_all = __salt__["cmd.run_all"]
+    _refuse_stopped(socket)
+    dump = safety.named(place, name)
+    job, lacks = replacement.Replacement(run_all, socket, dump.databases), safety.shortcoming(dump)
+    if test:
+        job.estimate(dump.cost)
+        return {"name": str(dump.path), "warnings": [*filter(None, [lacks]), *job.warnings]}
+    volume = instance.running(run_all, socket)
+    staging.discard(volume.datadir)
+    with files.scratch(making.draft_in(place, volume.filesystem)) as draft:
+        old = job.carry_out(dump, draft, allow_damaged, teller(__salt__, False))
+    if lacks:
+        raise Refused(
+            f"{', '.join(dump.databases)} is only partly back: {lacks}",
+            "restore it from a backup" + (f", or {unfinished.undo_command(old)} undoes this" if old else ""),
+        )
+    return {"name": str(dump.path), "old": old, "warnings": job.warnings}
 
 
 def _set_passwords(accounts: Sequence[str]) -> list[str]:
@@ -270,7 +298,7 @@ def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
 def _recovery(directory: str, datadir: str, test: bool) -> recovery.Recovery:
     if not test:
         turn.take(Path(settings.LOCK), within=0)
-        trial.discard()
+        staging.discard(datadir)
     return recovery.of(__salt__["cmd.run_all"], directory, datadir, note=not test)
 
 

@@ -18,6 +18,7 @@ import salt.utils.path
 import salt.version
 
 from hadb_core import VERSION, files, notices
+from hadb_core.backup import restic
 from hadb_core.checks import fresh
 from hadb_core.database import db_config, db_paths, db_tls
 from hadb_core.effects import attributes, ports, server_paths
@@ -139,6 +140,7 @@ def _system(settings: Settings) -> dict[str, Any]:
         "os": [__grains__.get("os", ""), str(__grains__.get("osmajorrelease", ""))],
         "has_own_packages": "packages" in (__pillar__.get("hadb") or {}),
         "placeholders": documents.placeholders(__pillar__.get("hadb")),
+        "uses_repository": restic.is_configured(settings["backup"].get("offsite", {}).get("repository")),
         **_paths(settings),
     }
 

@@ -4,7 +4,7 @@ import contextlib
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup import recovery, side, single, timelines, trial
+from hadb_core.backup import recovery, replacement, side, single, timelines, trial
 from hadb_core.database import db_content
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
@@ -82,6 +82,7 @@ def restore(
     cluster: str | None = None,
     until: str | None = None,
     undo: bool = False,
+    allow_damaged: bool = False,
 ) -> dict[str, Any]:
     """
     Restore all or some databases from a backup, to any point in time.
@@ -103,7 +104,9 @@ def restore(
         (``'261220 14:05:00'``), or the GTID of the last commit to keep (``0-1-4711``).
     undo
         Bring back the data that the last whole restore replaced. To undo the restore of single databases, set
-        ``name`` to the dump that it reported.
+        ``name`` to the dump that it reported. If that dump is incomplete, the exit code is 1.
+    allow_damaged
+        Replace single databases even if damaged tables keep hadb from saving all of their old data.
 
     A whole restore is prepared and tested first, so the downtime is one restart of the server.
 
@@ -128,8 +131,15 @@ def restore(
     verb = "Would restore" if test else "Restored"
     if goal and not isinstance(goal, str):
         _refuse_lesser(pair, node, goal)
+    # Only where it is given: a node may still have modules that do not know it.
+    consent: dict[str, Any] = {"allow_damaged": True} if allow_damaged else {}
     if database != "*":
-        done = pair.watch("dbbackup.restore_database", directory, database, **source, **how)
+        try:
+            done = pair.watch("dbbackup.restore_database", directory, database, **source, **how, **consent)
+        except Silent as error:
+            raise HadbError(
+                f"{error}; `salt-run hadb.status` says if a database is left half restored"
+            ) from None
         named = ", ".join(single.names(database, ()))
         result = f"{verb} database {named} from {_source(done)} on {node}{_replayed(done, until)}"
         return _answer(result, done, _saved(done))
@@ -138,7 +148,7 @@ def restore(
         "mount_point": pair.settings["storage"]["filesystem"]["mount_point"],
     }
     if undo and name:
-        done = pair.do("dbbackup.undo", directory, dump=name, **how)
+        done = pair.do("dbbackup.undo", directory, dump=name, **how, **consent)
         return _answer(f"{verb} the databases of {done['name']} on {node}", done, _saved(done))
     if undo:
         done = pair.do("dbbackup.undo", directory, **how)
@@ -224,7 +234,8 @@ def offsite(
     Copy the backups to the restic repository of ``hadb:backup:offsite``, or fetch them from there.
 
     fetch
-        Fetch the files that the backup directory lacks, so that ``hadb.restore`` can use them.
+        Fetch the files that the backup directory lacks, so that ``hadb.restore`` can use them. The newest backup
+        comes first. If any is left out, the exit code is 1.
     snapshot
         The snapshot to fetch. Default: the newest.
     test
@@ -232,7 +243,8 @@ def offsite(
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
-    The active node also makes this copy on the schedule ``hadb:backup:offsite:every``.
+    The active node also makes this copy on the schedule ``hadb:backup:offsite:every``. A copy by this
+    command is followed by ``restic check``.
 
     CLI Example:
 
@@ -263,7 +275,11 @@ def offsite(
         "backups": done["backups"] or "none that was not there",
         "next": "`salt-run hadb.restore until=now test=True`",
     }
-    return {"result": result, **({} if test else following)}
+    planned = {"size": "bytes" in done and f"{done['bytes'] >> 20} MiB", "warnings": done.get("warnings")}
+    return {
+        "result": result,
+        **({key: value for key, value in planned.items() if value} if test else following),
+    }
 
 
 def _until(until: object) -> dict[str, str]:
@@ -291,7 +307,7 @@ def _source(done: dict[str, Any]) -> str:
 
 
 def _saved(done: dict[str, Any]) -> str:
-    return f"{done['old']}; {single.way_back(done['old'])}" if done.get("old") else ""
+    return f"{done['old']}; {replacement.way_back(done['old'])}" if done.get("old") else ""
 
 
 def _kept(node: str, done: dict[str, Any]) -> str:

@@ -30,6 +30,7 @@ def offsite_configured(
     environment: Sequence[str] = (),
     ssh_key: bool = False,
     ssh_host_key: str = "",
+    append_only: bool = False,
 ) -> dict[str, Any]:
     """Ensure that this node knows the restic repository and its credentials, readable by root only.
 
@@ -42,6 +43,8 @@ def offsite_configured(
         ``hadb:backup:offsite``, and never shown.
     ssh_host_key
         The public key of an SFTP server.
+    append_only
+        Never forget or prune.
 
     .. code-block:: yaml
 
@@ -54,8 +57,14 @@ def offsite_configured(
     def wanted() -> str:
         variables = {one: document.secret(__pillar__, f"{_WHERE}:environment:{one}") for one in environment}
         password = document.secret(__pillar__, f"{_WHERE}:password")
-        remote = restic.Remote(name, password, keep_days, variables, _key() if ssh_key else "", ssh_host_key)
-        return json.dumps(remote._asdict(), sort_keys=True)
+        remote = restic.Remote(
+            name, password, keep_days, variables, _key() if ssh_key else "", ssh_host_key, append_only
+        )
+        settings = remote._asdict()
+        # The service of release 1.1 reads the file too, and fails at a key that it does not know.
+        if not append_only:
+            del settings["append_only"]
+        return json.dumps(settings, sort_keys=True)
 
     def plan() -> Plan:
         text, there = wanted(), files.read(path)

@@ -121,3 +121,8 @@ class Invalid(HadbError):
     def __init__(self, faults: Sequence[str]) -> None:
         self.faults = tuple(faults)
         super().__init__("\n".join(self.faults))
+
+
+def reason(error: Exception) -> str:
+    """Return what an error says without its remedy, for a message that has one of its own."""
+    return error.reason if isinstance(error, Refused) else str(error)

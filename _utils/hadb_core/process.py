@@ -146,13 +146,19 @@ def feeding(argv: Sequence[str]) -> Iterator[IO[bytes]]:
         )
         assert process.stdin
         try:
-            yield process.stdin
+            with contextlib.suppress(BrokenPipeError):
+                yield process.stdin
+        except BaseException:
+            # At the end of its input it would carry out half a statement.
+            process.kill()
+            raise
         finally:
             with contextlib.suppress(BrokenPipeError):
                 process.stdin.close()
-            if process.wait():
-                said.seek(max(0, said.tell() - 2000))
-                raise CommandFailed(argv, process.returncode, err=said.read().decode(errors="replace"))
+            process.wait()
+        if process.returncode:
+            said.seek(max(0, said.tell() - 2000))
+            raise CommandFailed(argv, process.returncode, err=said.read().decode(errors="replace"))
 
 
 def _salt(run_all: RunAll, argv: list[str], **how: Any) -> tuple[Mapping[str, Any] | None, str]:

@@ -15,6 +15,7 @@ hadb offsite copy has its credentials:
     - environment: {{ offsite.get("environment", {}) | list | json }}
     - ssh_key: {{ offsite.ssh_key is defined }}
     - ssh_host_key: {{ offsite.get("ssh_host_key", "") | json }}
+    - append_only: {{ offsite.get("append_only", False) }}
 {% for unit in units %}
 hadb offsite copy has {{ unit }}:
   file.managed:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -29,6 +31,9 @@ pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
 _NOVA = ("nova", "nova_api", "nova_cell0")
 _SECONDS = 150
+_LOADING = (
+    "cd /dbmnt/mysql; until [ -e .hadb-unfinished ] && [ ! -e glance/images.frm ]; do sleep 0.05; done; cd /"
+)
 # What the node sends to the file server goes nowhere.
 _HANG = f"ip neighbour replace {file_server.ADDRESS} dev vec0 lladdr 02:00:00:00:00:00 nud permanent"
 
@@ -177,6 +182,87 @@ def test_novas_databases_go_back_to_before_a_drop_while_glance_writes(site: Lab,
         f"DROP TABLE {writer.table}; " + "".join(f"CREATE OR REPLACE DATABASE {name};" for name in _NOVA),
     )
     assert "verified" in site.runner("backup")["result"]
+
+
+@contextlib.contextmanager
+def _glance_to_restore(site: Lab, directory: Path):
+    """Give a backup of a Glance with 30 MB, and Nova's writer, which must lose no acknowledged row."""
+    _sql(
+        site,
+        "CREATE TABLE fill (seq INT PRIMARY KEY) SELECT seq, REPEAT('x', 1000) AS text FROM seq_1_to_30000",
+    )
+    assert "verified" in site.runner("backup")["result"]
+    _sql(site, "DELETE FROM fill WHERE seq = 1")
+    writer = Writer(site, "beside a restore", directory)
+    writer.start()
+    try:
+        yield writer
+        writer.wait_writing(time.monotonic(), _SECONDS)
+    finally:
+        writer.stop()
+    assert set(writer.read().acked) <= set(writer.read_back()["ids"])
+    assert _sql(site, "SELECT COUNT(*) FROM fill") == "29999"
+    _sql(site, f"DROP TABLE fill, nova.{writer.table}")
+
+
+def _undo_as_the_status_says(site: Lab) -> None:
+    _home(site)
+    _wait_status(site, "the restore of glance has not finished")
+    (words,) = re.findall("`salt-run hadb.restore (.*?)`", site.runner("status")["cluster"])
+    assert "Restored" in site.runner("restore", *words.split())["result"]
+    _wait_status(site, "OK: ")
+
+
+def test_a_volume_that_is_too_small_for_a_restore_costs_nova_no_write(site: Lab, tmp_path) -> None:
+    home = _home(site)
+    leave = (
+        "rm -f /dbmnt/filler; fallocate -l $(($(df -m --output=avail /dbmnt | tail -1) - {}))M /dbmnt/filler"
+    )
+    with _glance_to_restore(site, tmp_path) as writer, ThreadPoolExecutor() as pool:
+        # Room for the reserve and the load, but not for the way back.
+        site.ask(home, leave.format(125))
+        refusal = site.runner("restore", "database=glance", "replace=True")["error"]
+        print(refusal)
+        assert "MiB are needed" in refusal and "half" not in refusal
+        site.ask(home, "rm /dbmnt/filler")
+        filling = pool.submit(site.ask, home, f"{_LOADING}; {leave.format(20)}", timeout=_SECONDS)
+        stopped = site.runner("restore", "database=glance", "replace=True")["error"]
+        print(stopped)
+        assert filling.result() and "half restored" in stopped and "MiB are needed" in stopped
+        site.ask(home, "rm /dbmnt/filler")
+        _undo_as_the_status_says(site)
+    log = writer.read()
+    print(f"Nova: {len(log.acked)} rows")
+    assert set(log.sent) - set(log.acked) <= {max(log.sent)}
+
+
+def test_a_power_cut_during_a_load_is_a_finding_on_the_other_node(site: Lab, tmp_path) -> None:
+    home, rows = _home(site), _rows(site)
+    with _glance_to_restore(site, tmp_path), ThreadPoolExecutor() as pool:
+        restore = pool.submit(site.runner, "restore", "database=glance", "replace=True")
+        site.ask(home, _LOADING, timeout=_SECONDS)
+        site.verb("power", home, "reset")
+        print(restore.result()["error"])
+        assert _home(site) != home and _sql(site, "SHOW TABLES LIKE 'images'") == ""
+        _undo_as_the_status_says(site)
+    assert _rows(site) == rows
+
+
+def test_a_snapshot_of_a_local_directory_is_fetched_onto_nfs(site: Lab, tmp_path) -> None:
+    key = tmp_path / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    backup = _with_vault(site, key)["hadb:backup"]
+    backup["offsite"]["repository"] += " of a local disk"
+    pillars.send(site, {"hadb:backup": backup | {"directory": "/var/backups/hadb"}})
+    _apply(site)
+    name = site.runner("backup")["result"].split()[1]
+    assert "Saved snapshot" in site.runner("offsite")["result"]
+    pillars.send(site, {"hadb:backup": backup})
+    _apply(site)
+    assert site.runner("offsite", "fetch=True")["backups"] == [name]
+    assert name in site.runner("restore", "until=now", "test=True")["result"]
+    pillars.send(site, _PILLAR)
+    _apply(site)
 
 
 def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path) -> None:

@@ -15,6 +15,7 @@ import time
 import uuid
 from pathlib import Path
 from socket import gethostname
+from types import SimpleNamespace
 
 import pymysql
 import pytest
@@ -24,6 +25,7 @@ from scenario.formula import released
 from scenario.wait import until
 
 from hadb_core import files
+from hadb_core.checks import table
 from hadb_core.database import db_binlog
 
 PLACE = "/run/site/backup"
@@ -38,10 +40,16 @@ mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
 class Site(Node):
     """A cluster of one node, with the table ``shop.sold``."""
 
-    archiver, is_format_1, zone, inside = None, False, "", ()
+    archiver, is_format_1, zone, inside, disks = None, False, "", (), ()
 
-    def build(self, template: Path, cluster: str = "nova-db", **settings) -> Site:
+    def build(self, template: Path, cluster: str = "nova-db", disks=(), **settings) -> Site:
+        """`disks` has the MiB of volume and share, for a test that fills them."""
         self.shadowed = {}
+        self.disks = dict(zip((self.work / "dbmnt", self.outside(PLACE).parent), disks, strict=False))
+        for path, size in self.disks.items():
+            subprocess.run(
+                ["mount", "--mkdir", "-t", "tmpfs", "-o", f"size={size}M,mode=755", "disk", path], check=True
+            )
         self.share, self.datadir = self.outside(PLACE), self.work / "dbmnt/mysql"
         self.program("findmnt", f"echo {uuid.uuid4()}")
         self.program(
@@ -74,6 +82,34 @@ class Site(Node):
     def close(self) -> None:
         self.stop_archiver()
         self.stop(signal.SIGKILL)
+        for path in self.disks:
+            subprocess.run(["umount", "--lazy", path], check=True)
+
+    def fill(self, disk: Path, left: int) -> None:
+        assert disk in self.disks
+        with (disk / "filler").open("wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, files.room(disk) - left)
+
+    def make_room(self) -> None:
+        for path in self.disks:
+            (path / "filler").unlink(missing_ok=True)
+
+    def wrap(self, name: str, script: str) -> None:
+        """Put a script in the place of a program of /usr/bin, which it finds in /run/real."""
+        (self.work / "run/real").mkdir(exist_ok=True)
+        shutil.copy(self.root / "usr/bin" / name, self.work / "run/real")
+        self.program(f"wrapped-{name}", script)
+        self.shadowed[f"/usr/bin/{name}"] = f"/run/bin/wrapped-{name}"
+
+    def unfinished(self) -> str:
+        """Return what the status says of restores; that of a release says nothing."""
+        node = SimpleNamespace(database={"datadir": self.datadir})
+        found = table.row("restore-unfinished").function(node) if self.formula == "/mnt" else ()
+        return " ".join(map(str, found))
+
+    def servers(self) -> list[str]:
+        """Return the directories in /run of the servers that run."""
+        return [one for one in ("mysqld", "hadb/backup") if (self.work / "run" / one / "mysqld.pid").exists()]
 
     def outside(self, path: str) -> Path:
         return self.work / path.removeprefix("/")
@@ -112,11 +148,16 @@ class Site(Node):
         for left in (self.work / "run/mysqld").iterdir():
             left.unlink()
 
-    def connect(self) -> pymysql.Connection:
+    def connect(self, server: str = "mysqld") -> pymysql.Connection:
         # A socket's path must be short.
-        pid = until(lambda: files.read(self.work / "run/mysqld/mysqld.pid"), PATIENCE, "no pid", 0.05).strip()
+        pid = until(
+            lambda: files.read(self.work / "run" / server / "mysqld.pid"), PATIENCE, "no pid", 0.05
+        ).strip()
         return pymysql.connect(
-            unix_socket=f"/proc/{pid}/root{SOCKET}", user="root", autocommit=True, ssl_disabled=True
+            unix_socket=f"/proc/{pid}/root/run/{server}/mysqld.sock",
+            user="root",
+            autocommit=True,
+            ssl_disabled=True,
         )
 
     def query(self, *statements: str) -> tuple:
@@ -127,6 +168,10 @@ class Site(Node):
 
     def insert(self, *rows: int) -> None:
         self.query(*(f"INSERT INTO shop.sold (id) VALUES ({row})" for row in rows))
+
+    def add_bulk(self, megabytes: int) -> None:
+        rows = (f"INSERT INTO shop.bulk VALUES ({row}, REPEAT('x', 500000))" for row in range(2 * megabytes))
+        self.query("CREATE TABLE shop.bulk (id INT PRIMARY KEY, text LONGTEXT)", *rows)
 
     def rows(self) -> list[int]:
         return [row for (row,) in self.query("SELECT id FROM shop.sold ORDER BY id")]

@@ -27,7 +27,7 @@ REPO = Path(__file__).resolve().parents[2]
 ENVIRONMENT = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}
 
 _ENTER = """
-mount -t proc proc "$0/proc" && mount --bind /dev "$0/dev" && mount --bind "$1/run" "$0/run" &&
+mount -t proc proc "$0/proc" && mount --bind /dev "$0/dev" && mount --rbind "$1/run" "$0/run" &&
 mount --bind "$1/dbmnt" "$0/dbmnt" && mount --bind "$1/etc" "$0/etc/hadb" && mount --bind "$1/log" "$0/var/log/mysql" &&
 mount --bind "$1/tmp" "$0/tmp" && mount --bind "$1/tmpfiles" "$0/etc/tmpfiles.d" &&
 mkdir -p "$0/var/lib/hadb" && mount --bind "$1/lib" "$0/var/lib/hadb" && mount --bind "$2" "$0/mnt" || exit 99

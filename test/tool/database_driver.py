@@ -47,6 +47,11 @@ def run_all(
     return {"retcode": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
 
 
+def progress(event: dict[str, str], _tag: str) -> None:
+    """Give a progress line to the script that a test may have left."""
+    run_all(["sh", "/run/progress", event["line"]])
+
+
 class Cluster:
     """Stands in for the module ``pacemaker``. A test may leave scripts: /run/before-stop, /run/before-start."""
 
@@ -76,7 +81,7 @@ class Cluster:
 def main(order: dict[str, Any]) -> None:
     """Carry the order out."""
     cluster = Cluster()
-    salt: dict[str, Any] = {"cmd.run_all": run_all}
+    salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress}
     salt |= {f"pacemaker.{name}": getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
     opts, pillar = {"test": order["test"]}, order["pillar"]
     for path in sorted(FORMULA.glob("_modules/db*.py")):

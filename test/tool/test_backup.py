@@ -234,13 +234,18 @@ def test_a_broken_database_is_restored_with_its_functions_views_and_history(site
         table.seek(3 * 16384 + 100)
         table.write(b"x" * 100)
     site.start()
-    done = site.call("dbbackup.restore_database", PLACE, "shop", replace=True)
+    with pytest.raises(Failed, match="nothing was changed.*sold.*allow_damaged=True"):
+        site.restore_databases("shop")
+    assert not list(site.share.glob("*-before-*"))
+    done = site.restore_databases("shop", allow_damaged=True)
     asked = "SELECT * FROM seen; SELECT COUNT(*) FROM price FOR SYSTEM_TIME ALL; SELECT @@log_bin_trust_function_creators"
     assert (site.rows(), site.sql(f"USE shop; {asked}").split()) == ([1, 2], ["2", "2", "0"])
     rounded, unread = done["warnings"]
     assert "shop.price" in rounded and "sold" in unread
     old = site.outside(done["old"])
     assert old.stat().st_mode & 0o077 == 0 and (old.with_suffix(".files") / "shop/sold.ibd").exists()
+    with pytest.raises(Failed, match="only partly back: .*incomplete.sql lacks .*sold"):
+        site.call("dbbackup.undo", PLACE, dump=old.name)
 
 
 @mariadb

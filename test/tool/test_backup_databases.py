@@ -6,27 +6,20 @@ import re
 
 import pytest
 from backup_site import PLACE, any_server, mariadb
+from chroots import in_faults
 from database_chroot import Failed
 
 LARGE = 9_000_000
 LIMITS = "SELECT @@max_allowed_packet, @@log_bin_trust_function_creators"
 
 
-def spoil_the_load(site, then="cat"):
-    """Have the live server's client stop at the first row of a load; `then` is what becomes of a later load."""
-    real = site.root / "usr/bin/mariadb"
-    (site.work / "run/real").mkdir()
-    (site.work / "run/real/mariadb").write_bytes(real.read_bytes())
-    (site.work / "run/real/mariadb").chmod(0o755)
-    site.program(
-        "client",
-        f"""case "$*" in *mysqld/mysqld.sock*--comments*)
-    if mkdir /run/spoilt 2>/dev/null; then sed 's/^INSERT INTO/SPOILT/'; else {then}; fi ;;
-    *) cat ;;
-esac | exec /run/real/mariadb "$@"
-""",
+def spoil_the_load(site, again=False):
+    """Have the live server's client stop at the first row of a load, and `again` of each later one."""
+    spoil = "/^INSERT INTO/e " + ("" if again else "! mkdir /run/spoilt 2>/dev/null || ") + "echo SPOILT"
+    site.wrap(
+        "mariadb",
+        f"""case "$*" in *mysqld/mysqld.sock*) sed '{spoil}' ;; *) cat ;; esac | /run/real/mariadb "$@" """,
     )
-    site.shadowed["/usr/bin/mariadb"] = "/run/bin/client"
 
 
 @any_server
@@ -90,7 +83,7 @@ def test_a_load_that_fails_puts_the_old_data_back(site):
 def test_after_two_failures_the_first_dump_is_still_the_way_back(site):
     site.backup()
     site.insert(3)
-    spoil_the_load(site, then="sed 's/^INSERT INTO/SPOILT/'")
+    spoil_the_load(site, again=True)
     named = []
     for _ in range(2):
         with pytest.raises(Failed, match="half restored") as failure:
@@ -100,3 +93,47 @@ def test_after_two_failures_the_first_dump_is_still_the_way_back(site):
     site.shadowed.clear()
     site.call("dbbackup.undo", PLACE, dump=named[-1])
     assert site.rows() == [1, 2, 3]
+
+
+def test_a_half_loaded_database_costs_no_good_backup_and_stays_a_finding(site):
+    site.query("CREATE DATABASE bar", "CREATE TABLE bar.t (id INT)")
+    good = site.backup()
+    spoil_the_load(site, again=True)
+    with pytest.raises(Failed, match="half restored"):
+        site.restore_databases("shop")
+    site.shadowed.clear()
+    finding = site.unfinished()
+    assert "shop" in finding and site.call("dbbackup.make", PLACE, keep=1)["removed"] == []
+    with pytest.raises(Failed, match="was made while shop was half restored"):
+        site.restore_databases("shop")
+    with pytest.raises(Failed, match="an earlier restore of shop has not finished"):
+        site.restore_databases("bar,shop", name=good)
+    assert site.restore("now")["warnings"] == [finding] == [site.unfinished()]
+    site.restore_databases("shop", name=good)
+    assert (site.rows(), site.unfinished()) == ([1, 2], "")
+    assert good in site.call("dbbackup.make", PLACE, keep=1)["removed"]
+
+
+@any_server
+def test_a_comment_in_a_routine_names_no_database(site):
+    body = "BEGIN\n-- Current Database: `bar`\nSELECT 1;\nEND"
+    site.query("CREATE DATABASE bar", "CREATE TABLE bar.t SELECT 7", f"CREATE PROCEDURE shop.p() {body}")
+    site.backup()
+    site.call("dbbackup.undo", PLACE, dump=site.restore_databases("shop")["old"])
+    assert (site.query("SELECT * FROM bar.t"), site.query("CALL shop.p()")) == (((7,),), ((1,),))
+
+
+@pytest.mark.parametrize("release", ["aa3cc832", *in_faults("0859e13", "1c51678")])
+def test_the_safety_dump_of_a_release_is_loaded_and_a_faulty_one_is_told(site, release):
+    site.use_release(release)
+    site.backup()
+    site.insert(3)
+    old = site.restore_databases("shop")["old"]
+    site.upgrade()
+    assert site.call("dbbackup.undo", PLACE, dump=old)["warnings"] == [] and site.rows() == [1, 2, 3]
+    dump = site.outside(old)
+    dump.write_text(dump.read_text().partition("INSERT INTO")[0])
+    assert "is cut off" in site.call("dbbackup.undo", PLACE, dump=old, test=True)["warnings"][0]
+    dump.with_suffix(".files").mkdir()
+    with pytest.raises(Failed, match="only partly back.*lacks what could not be read"):
+        site.call("dbbackup.undo", PLACE, dump=old)

@@ -6,8 +6,10 @@ import re
 import time
 
 import pytest
-from backup_site import FORMAT_2, PLACE, any_server, mariadb, tick
+from backup_site import FORMAT_2, PATIENCE, PLACE, any_server, mariadb, tick
+from chroots import in_faults
 from database_chroot import Failed
+from scenario.wait import until
 
 HALF_FAILING = (
     "DROP TABLE a, nope",
@@ -124,6 +126,23 @@ def test_events_stay_enabled_and_a_disabled_one_is_not_started(site):
     (warning,) = site.restore("now")["warnings"]
     enabled = site.query("SELECT event_name FROM information_schema.events WHERE status = 'ENABLED'")
     assert enabled == (("tidy",),) and "`wipe`" in warning and "tidy" not in warning
+
+
+@any_server
+@pytest.mark.parametrize("databases", ["", *in_faults("shop")])
+def test_a_one_time_event_does_not_run_twice(site, databases):
+    once = "ON SCHEDULE AT NOW() + INTERVAL {} ON COMPLETION PRESERVE DO INSERT INTO runs VALUES (1)"
+    enabled = "SELECT event_name FROM information_schema.events WHERE status = 'ENABLED'"
+    site.query("SET GLOBAL event_scheduler = OFF", "CREATE TABLE shop.runs (id INT)")
+    site.query("SET time_zone = '+09:00'", f"CREATE EVENT shop.early {once.format('2 SECOND')}")
+    site.query("SET time_zone = '-09:00'", f"CREATE EVENT shop.future {once.format('1 HOUR')}")
+    site.backup()
+    site.restart(event_scheduler="ON")
+    site.query(f"CREATE EVENT shop.late {once.format('2 SECOND')}")
+    until(lambda: site.query("SELECT COUNT(*) FROM shop.runs") == ((2,),), PATIENCE, "no event runs", 0.1)
+    done = site.restore_databases(databases, "now") if databases else site.restore("now")
+    assert re.findall(r"`shop`.`(\w+)`", str(done["warnings"])) == ["early", "late"]
+    assert (site.query(enabled), site.query("SELECT COUNT(*) FROM shop.runs")) == ((("future",),), ((2,),))
 
 
 @any_server

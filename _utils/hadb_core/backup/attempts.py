@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from hadb_core import files, untrusted
-from hadb_core.errors import Refused
+from hadb_core.errors import reason
 
 OF_NODE = Path("/var/lib/hadb/backup.json")
 # In the data directory, so that it follows a failover.
@@ -40,7 +40,7 @@ def recorded(datadir: Path) -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        note(error=error.reason if isinstance(error, Refused) else str(error) or repr(error))
+        note(error=reason(error) or repr(error))
         raise
     note(error="")
 

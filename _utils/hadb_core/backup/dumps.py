@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+import itertools
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from hadb_core import files
-from hadb_core.backup import trial
-from hadb_core.database import db_server
+from hadb_core.backup import room
+from hadb_core.database import db_server, db_sql
 from hadb_core.effects import db_client
-from hadb_core.errors import CommandFailed, HadbError
+from hadb_core.errors import CommandFailed, HadbError, Refused
 from hadb_core.process import RunAll, feeding, run
 
 LOCK_WAIT = 5  # s; clients queue behind a statement that waits for a table
@@ -30,33 +34,68 @@ _OPTIONS = (
 )
 # MySQL would have the server take transactions for done that it has not seen.
 _OPTIONS_OF = {"mariadb-dump": ("--dump-history", "--skip-ssl"), "mysqldump": ("--set-gtid-purged=OFF",)}
-_ROWS_UNREADABLE = 3  # the tool's exit code
+# With --force the tool goes on after any error of the server, writes its last line, and exits with 2 or 3. Only the
+# error's number tells a damaged table from a lost connection (mysqldump.cc: maybe_die, dump_table).
+_SERVER_ERRORS = (2, 3)
+# The client's own errors; a full disk, no memory, a shutdown, a lock, a kill, a changed table, a timeout.
+_PASSING = "20[0-9][0-9]|1021|1037|1041|1053|1114|115[2-9]|116[01]|1205|1213|1317|1412|1927|1969|3024|4031"
+_INTERRUPTED = re.compile(rf"\berror:? ({_PASSING})\b|\(({_PASSING})\)$", re.IGNORECASE | re.MULTILINE)
 # What the tool says of a view that does not work. It dumps the definition all the same.
 _STALE_VIEW = ("(1356)", "(1449)")
-_DATABASE, _VIEW = b"-- Current Database: ", b"-- Final view structure for view "
+_DATABASE, _VIEW, _END = "-- Current Database: ", "-- Final view structure for view ", "-- Dump completed"
+_SUMMARY = "-- Dump completed by hadb: "
+_WIDEST = 4  # times as long as in a dump is a value in the binlog: `1,` of a BIGINT
 _CHUNK = 1 << 20
 # The server has taken all of this before, so no limit of a session may refuse it.
 _SESSION = (
     f"SET SESSION innodb_strict_mode = OFF, lock_wait_timeout = {LOCK_WAIT},"
     " wait_timeout = 86400, net_read_timeout = 86400 /*M! , max_statement_time = 0 */;\n"
+    "SET SESSION foreign_key_checks = 0;\n"
+    # The binlog would have each INSERT twice, as text and as rows. MariaDB skips the comment of a MySQL after 5.7.
+    "SET SESSION /*M! binlog_annotate_row_events */ /*!80000 binlog_rows_query_log_events */ = OFF;\n"
 )
 # A row is twice as long in hexadecimal. A function may be older than the server's binlog.
 _GLOBALS = {"max_allowed_packet": 1 << 30, "log_bin_trust_function_creators": 1}
 
 
+class Cost(NamedTuple):
+    """The bytes that the load of a dump writes."""
+
+    tables: int
+    binlog: int
+
+
+NO_COST = Cost(0, 0)
+
+
+class Section(NamedTuple):
+    """The part of a dump from an offset to the next section: the statements of a database, or of one ``view``."""
+
+    start: int
+    database: str
+    view: str = ""
+
+
 @dataclass
 class Dump:
-    """A file and what is in it, named as in SQL. Its views come last, from offset ``views_at`` on."""
+    """A file and what is in it. ``tables`` is the bytes that they took, ``faults`` what could not be read."""
 
     path: Path
-    databases: list[str] = field(default_factory=list)
-    views: list[str] = field(default_factory=list)
-    header_size: int = 0
-    views_at: int = 0
+    size: int
+    tables: int
+    databases: list[str]
+    sections: list[Section]
+    faults: str
+    has_end: bool
+
+    @property
+    def cost(self) -> Cost:
+        """Rows take no more in the binlog than in their table, unless that is compressed."""
+        return Cost(self.tables, max(self.size, min(self.tables, _WIDEST * self.size)))
 
 
-def write(run_all: RunAll, socket: str, databases: Sequence[str], file: Path) -> list[str]:
-    """Dump databases as far as they can be read, and return what could not."""
+def write(socket: str, databases: Sequence[str], file: Path) -> list[str]:
+    """Dump databases, and return what is damaged and left out. Raises HadbError where the dump was cut off."""
     program = db_client.which(tuple(_OPTIONS_OF))
     file.touch(mode=0o600, exist_ok=False)
     argv = [
@@ -66,60 +105,109 @@ def write(run_all: RunAll, socket: str, databases: Sequence[str], file: Path) ->
         f"--socket={socket}",
         f"--result-file={file}",
     ]
-    said = run(run_all, [*argv, "--databases", "--", *databases], answers=range(256), timeout=None)
-    if "-- Dump completed" not in files.end(file, 200) and said.code != _ROWS_UNREADABLE:
-        file.unlink()
-        raise CommandFailed(argv, said.code, err=said.err)
+    said = run(
+        room.guarded(room.Disk(file.parent)), [*argv, "--databases", "--", *databases], answers=range(256)
+    )
     complaints = said.err.strip().splitlines() if said.code else []
+    has_reasons = said.code in _SERVER_ERRORS and complaints
+    if (said.code and not has_reasons) or _INTERRUPTED.search(said.err) or _END not in files.end(file, 200):
+        first = next(filter(_INTERRUPTED.search, complaints), "") or next(
+            iter(complaints), f"exit code {said.code}"
+        )
+        raise Refused(
+            f"the dump of {', '.join(databases)} was cut off, so nothing was changed: {first}",
+            "run this again; if a damaged table crashes the server, restore the whole backup",
+        )
     return [line for line in complaints if not line.endswith(_STALE_VIEW)]
 
 
+def finish(
+    file: Path, databases: Sequence[str], absent: Sequence[str] = (), tables: int = 0, faults: str = ""
+) -> None:
+    """End a dump with a line that says what it has. It drops those of its databases that are ``absent``."""
+    file.touch(mode=0o600)
+    with file.open("a", encoding="utf-8") as dump:
+        for name in map(db_sql.identifier, absent):
+            print(f"{_DATABASE}{name}\nDROP DATABASE IF EXISTS {name};", file=dump)
+        print(_SUMMARY + json.dumps({"databases": databases, "tables": tables, "faults": faults}), file=dump)
+
+
 def read(file: Path) -> Dump:
-    """Read the comments by which the tool divides a dump."""
-    found, database, section = Dump(file, views_at=file.stat().st_size), "", 0
-    for offset, line in _line_starts(file):
-        if line.startswith(_DATABASE):
-            database, section = line.removeprefix(_DATABASE).decode().strip(), offset
-            found.header_size = found.header_size or offset
-            found.databases += [] if database in found.databases else [database]
-        elif line.startswith(_VIEW):
-            found.views_at = min(found.views_at, section)
-            found.views.append(f"{database}.{line.removeprefix(_VIEW).decode().strip()}")
-    return found
+    """Read the comments that divide a dump, and its last line; up to release 1.1 that is the tool's own."""
+    sections: list[Section] = []
+    line, is_in_routine, size = "", False, file.stat().st_size
+    for offset, start in _line_starts(file):
+        # The comments in a routine are its author's.
+        is_in_routine = start == b"DELIMITER ;;\n" or (is_in_routine and start != b"DELIMITER ;\n")
+        line = start.decode(errors="replace").rstrip() if start.startswith(b"-- ") else ""
+        if line.startswith(_DATABASE) and not is_in_routine:
+            sections.append(Section(offset, line.removeprefix(_DATABASE)[1:-1].replace("``", "`")))
+        elif line.startswith(_VIEW) and not is_in_routine:
+            sections.append(Section(offset, sections[-1].database, line.removeprefix(_VIEW)))
+    summary = json.loads(line.removeprefix(_SUMMARY)) if line.startswith(_SUMMARY) else {}
+    databases = summary.get("databases") or list(dict.fromkeys(one.database for one in sections))
+    sections = [one for one in sections if one.database in databases]
+    return Dump(
+        file,
+        size,
+        summary.get("tables", size),
+        databases,
+        sections,
+        summary.get("faults", ""),
+        line.startswith(_END),
+    )
 
 
-def load(run_all: RunAll, dump: Dump, socket: str) -> list[str]:
+def load(run_all: RunAll, dump: Dump, socket: str, disk: room.Disk) -> list[str]:
     """Replace the databases of a dump, and return the views that the server cannot create.
 
-    Raises HadbError with the server's words at any other error.
+    Raises HadbError with the server's words at any other error, and before the server's ``disk`` is full.
     """
     client = [*db_server.local_client(db_client.program(), socket), "--max-allowed-packet=1G", "--comments"]
+    header, *parts = itertools.starmap(
+        range, itertools.pairwise([0, *(one.start for one in dump.sections), dump.size])
+    )
+    skipped = []
     with _permissive(run_all, socket):
-        _feed(client, dump.path, range(dump.views_at))
-        if not dump.views:
-            return []
-        # A view may need a table of another database, which must not cost the rows of this one.
-        with contextlib.suppress(HadbError):
-            _feed(
-                [*client, "--force"],
-                dump.path,
-                range(dump.header_size),
-                range(dump.views_at, dump.path.stat().st_size),
-            )
-    there = {name for names in trial.tables(run_all, socket).values() for name in names}
-    return [name for name in dump.views if name not in there]
+        # All at first: the load needs their room.
+        _feed(
+            client, "".join(f"DROP DATABASE IF EXISTS {db_sql.identifier(one)};\n" for one in dump.databases)
+        )
+        for section, part in zip(dump.sections, parts, strict=True):
+            database = db_sql.identifier(section.database)
+            try:
+                _feed(
+                    client,
+                    f"USE {database};\n" if section.view else "",
+                    _chunks(dump.path, disk, header, part),
+                )
+            except HadbError as error:
+                # A view may need a table of another database, which must not cost the rows of this one.
+                if not section.view or not str(error).startswith("ERROR") or _INTERRUPTED.search(str(error)):
+                    raise
+                skipped.append(f"{database}.{section.view}")
+    return skipped
 
 
-def _feed(client: list[str], dump: Path, *parts: range) -> None:
+def _feed(client: list[str], statements: str, more: Iterable[bytes] = ()) -> None:
     try:
-        with dump.open("rb") as statements, feeding(client) as session:
-            session.write(_SESSION.encode())
-            for part in parts:
-                statements.seek(part.start)
-                for offset in part[::_CHUNK]:
-                    session.write(statements.read(min(_CHUNK, part.stop - offset)))
+        with feeding(client) as session:
+            session.write(f"{_SESSION}{statements}".encode())
+            session.writelines(more)
     except CommandFailed as error:
         raise HadbError(db_server.said(error.err)) from None
+
+
+def _chunks(dump: Path, disk: room.Disk, *parts: range) -> Iterator[bytes]:
+    """Yield parts of a dump as long as there is room. A row lands only at the end of its line, in table and binlog."""
+    in_line = 0
+    with dump.open("rb") as file:
+        for part in parts:
+            file.seek(part.start)
+            for offset in part[::_CHUNK]:
+                disk.require(2 * in_line)
+                yield (chunk := file.read(min(_CHUNK, part.stop - offset)))
+                in_line = 0 if b"\n" in chunk else in_line + len(chunk)
 
 
 def _line_starts(dump: Path) -> Iterator[tuple[int, bytes]]:

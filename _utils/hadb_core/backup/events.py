@@ -1,4 +1,7 @@
-"""Scheduled events after a replay. A replica disables each one that it creates or alters, whatever it was."""
+"""Scheduled events in restored data.
+
+A replica disables each one that it creates or alters, whatever it was. And no binlog says that one has run.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,9 @@ from hadb_core.process import RunAll
 
 _EVENTS = (
     "SELECT JSON_OBJECT('database', EVENT_SCHEMA, 'name', EVENT_NAME, 'definer', DEFINER, 'status', STATUS)"
-    " FROM information_schema.EVENTS;\n"
+    " FROM information_schema.EVENTS WHERE {};\n"
 )
+_OVERDUE = "STATUS = 'ENABLED' AND CONVERT_TZ(EXECUTE_AT, TIME_ZONE, '+00:00') <= UTC_TIMESTAMP()"
 _ON_A_REPLICA = ("SLAVESIDE_DISABLED", "REPLICA_SIDE_DISABLED")
 _MAY_DISABLE = re.compile(r"\bEVENT\b.*\b(DISABLE|RENAME)\b", re.IGNORECASE | re.DOTALL)
 
@@ -31,9 +35,9 @@ class Event(NamedTuple):
         return f"{db_sql.identifier(self.database)}.{db_sql.identifier(self.name)}"
 
 
-def statuses(run_all: RunAll) -> dict[Event, str]:
+def statuses(run_all: RunAll, condition: str = "TRUE") -> dict[Event, str]:
     """Return the trial server's events."""
-    rows = db_client.query(run_all, _EVENTS, trial.SOCKET)
+    rows = db_client.query(run_all, _EVENTS.format(condition), trial.SOCKET)
     return {Event(row["database"], row["name"], row["definer"]): row["status"] for row in rows}
 
 
@@ -51,12 +55,25 @@ def enable_again(run_all: RunAll, before: Mapping[Event, str], replayed: Sequenc
         one for one in disabled if str(one) in were_off or any(one.name.lower() in text for text in doubts)
     ]
     for one in set(disabled) - set(left):
-        user, _, host = one.definer.rpartition("@")
-        definer = db_sql.text(user) + (f"@{db_sql.text(host)}" if host else "")
-        db_client.execute(run_all, f"ALTER DEFINER = {definer} EVENT {one} ENABLE;\n", trial.SOCKET)
+        _alter(run_all, one, "ENABLE")
     if not left:
         return []
     listed = ", ".join(map(str, left))
     return [
         f"events that were changed since the backup are disabled: {listed}; ALTER EVENT ... ENABLE starts one"
     ]
+
+
+def disable_overdue(run_all: RunAll, databases: Sequence[str] = ()) -> list[str]:
+    """Disable the one-time events whose time has passed, which a server would run at once; return a warning."""
+    overdue = [one for one in statuses(run_all, _OVERDUE) if not databases or one.database in databases]
+    for one in overdue:
+        _alter(run_all, one, "DISABLE")
+    listed = ", ".join(map(str, overdue))
+    return [f"one-time events whose time has passed will not run again: {listed}"] if overdue else []
+
+
+def _alter(run_all: RunAll, event: Event, status: str) -> None:
+    user, _, host = event.definer.rpartition("@")
+    definer = db_sql.text(user) + (f"@{db_sql.text(host)}" if host else "")
+    db_client.execute(run_all, f"ALTER DEFINER = {definer} EVENT {event} {status};\n", trial.SOCKET)

@@ -19,11 +19,22 @@ UNLOGGED = finding(
 _BACKUP = "`salt-run hadb.backup`"
 
 
+class Chore(NamedTuple):
+    """When a check or prune was last tried, why that failed, how many have passed, and whether one has begun since."""
+
+    tried: float = 0.0
+    failure: str = ""
+    passed: int = 0
+    under_way: bool = False
+
+
 class Offsite(NamedTuple):
     """When the newest off-site copy began (0: there is none), and why the last attempt failed."""
 
     copied: float = 0.0
     failure: str = ""
+    check: Chore = Chore()
+    prune: Chore = Chore()
 
 
 @dataclass
@@ -96,6 +107,18 @@ def _of_offsite(offsite: Offsite, every: int, now: float) -> Finding | None:
         )
     if now - offsite.copied > every + OFFSITE_OVERDUE:
         return finding("offsite-late", newest, "`salt-run hadb.offsite`")
+    return of_chores(offsite)
+
+
+def of_chores(offsite: Offsite) -> Finding | None:
+    """Return that the last check, or the last prune, has failed."""
+    if offsite.check.failure:
+        found = f"the off-site copy may not be restorable: {offsite.check.failure}"
+        return finding("offsite-check", found, "repair the repository, then `salt-run hadb.offsite`")
+    if offsite.prune.failure:
+        found = f"old off-site snapshots are not removed: {offsite.prune.failure}"
+        remedy = "fix that, or set hadb:backup:offsite:append_only, then `salt-run hadb.offsite`"
+        return finding("offsite-prune", found, remedy)
     return None
 
 

@@ -20,11 +20,11 @@ from pathlib import Path
 from typing import IO, Any
 
 from hadb_core import files
-from hadb_core.backup import progress, trial
+from hadb_core.backup import progress, room, trial
 from hadb_core.database import db_server, db_sql
 from hadb_core.effects import db_client
 from hadb_core.errors import HadbError, NotReady, Unreadable
-from hadb_core.process import RunAll, run
+from hadb_core.process import RunAll, directly, run
 
 BLOCKED = 7  # s that a client may wait for the backup's lock
 STALLED = 60  # s that the share may take nothing
@@ -44,6 +44,9 @@ _CLIENTS = (
 _CLONE = (
     "SELECT JSON_OBJECT('plugins', COUNT(*)) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone';\n"
 )
+_CLONING = (
+    "SELECT JSON_OBJECT('id', ID) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CLONE LOCAL %';\n"
+)
 _INSTALL = "INSTALL PLUGIN clone SONAME 'mysql_clone.so';\n"
 # Known once a server has started from the copy.
 _CLONED = (
@@ -52,7 +55,7 @@ _CLONED = (
 )
 
 
-def stream(config: str, socket: str, target: Path, size: int, tell: progress.Tell) -> None:
+def stream(config: str, socket: str, target: room.Disk, size: int, tell: progress.Tell) -> None:
     """Copy a MariaDB instance of about ``size`` bytes into a new directory, slowly while clients are busy."""
     try:
         _stream(
@@ -62,13 +65,13 @@ def stream(config: str, socket: str, target: Path, size: int, tell: progress.Tel
         if "Was only able to copy log" not in str(error):
             raise
         tell("The server has overwritten its redo log meanwhile: copying again, at full speed")
-        shutil.rmtree(target)
+        shutil.rmtree(target.path)
         _stream(config, socket, target, float("inf"), progress.Meter(tell, "Copying", size))
 
 
-def clone(run_all: RunAll, socket: str, target: Path) -> None:
+def clone(run_all: RunAll, socket: str, disk: room.Disk) -> None:
     """Let MySQL write its copy. It insists on making the directory, so it gets one of its own to make it in."""
-    there = Path(db_client.datadir(run_all, socket)).stat()
+    target, there = disk.path, Path(db_client.datadir(run_all, socket)).stat()
     # The server has to pass; each backup in there stays closed to it.
     target.parent.chmod(target.parent.stat().st_mode | 0o001)
     if not db_client.query(run_all, _CLONE, socket)[0]["plugins"]:
@@ -76,9 +79,10 @@ def clone(run_all: RunAll, socket: str, target: Path) -> None:
     with files.scratch(f"{target}.server") as nest:
         os.chown(nest, there.st_uid, there.st_gid)
         copy = nest / "copy"
-        db_client.execute(
-            run_all, f"CLONE LOCAL DATA DIRECTORY = {db_sql.text(str(copy))};\n", socket, timeout=None
-        )
+        with room.watched([disk], lambda: _stop_clone(socket)):
+            db_client.execute(
+                run_all, f"CLONE LOCAL DATA DIRECTORY = {db_sql.text(str(copy))};\n", socket, timeout=None
+            )
         # Taken back first, so that the server's account cannot put a link in the copy's place any more.
         os.chown(nest, 0, 0)
         nest.chmod(0o700)
@@ -89,9 +93,14 @@ def clone(run_all: RunAll, socket: str, target: Path) -> None:
         copy.rename(target)
 
 
-def prepare(run_all: RunAll, target: Path) -> None:
+def _stop_clone(socket: str) -> None:
+    for session in db_client.query(directly, _CLONING, socket):
+        db_client.execute(directly, f"KILL QUERY {session['id']};\n", socket)
+
+
+def prepare(target: room.Disk) -> None:
     """Make MariaDB's copy consistent."""
-    said = run(run_all, [_tool(), "--prepare", f"--target-dir={target}"], timeout=None).err
+    said = run(room.guarded(target), [_tool(), "--prepare", f"--target-dir={target.path}"]).err
     if _SUCCESS not in said:
         raise Unreadable(_tool(), f"it did not say {_SUCCESS!r}", said.strip()[-200:])
 
@@ -144,7 +153,7 @@ class _Guard(threading.Thread):
         self._tool.kill()
 
 
-def _stream(config: str, socket: str, target: Path, pace: float, meter: progress.Meter) -> None:
+def _stream(config: str, socket: str, target: room.Disk, pace: float, meter: progress.Meter) -> None:
     options = [
         f"--defaults-file={config}",
         "--backup",
@@ -152,14 +161,15 @@ def _stream(config: str, socket: str, target: Path, pace: float, meter: progress
         f"--socket={socket}",
         "--stream=xbstream",
     ]
-    target.mkdir(mode=0o700)
+    target.path.mkdir(mode=0o700)
     with (
         tempfile.TemporaryFile() as said,
         tempfile.TemporaryFile() as complaint,
         files.scratch(trial.DIRECTORY) as scratch,
-        _process([db_client.which(("mbstream",)), "-x", "-C", str(target)], complaint) as writer,
+        _process([db_client.which(("mbstream",)), "-x", "-C", str(target.path)], complaint) as writer,
         _process([*db_server.local_client(db_client.program(), socket), "--unbuffered"], said) as client,
         _process([_tool(), *options, f"--target-dir={scratch}"], said) as tool,
+        room.watched([target], tool.kill),
     ):
         assert tool.stdout and writer.stdin
         guard = _Guard(client, tool)
@@ -170,7 +180,7 @@ def _stream(config: str, socket: str, target: Path, pace: float, meter: progress
                 raise HadbError(f"mariadb-backup was given up: {guard.why}" if guard.why else _end(said))
         writer.stdin.close()
         if writer.wait():
-            raise HadbError(f"cannot write to {target.parent}: {_end(complaint)}")
+            raise HadbError(f"cannot write to {target.path.parent}: {_end(complaint)}")
 
 
 def _pump(source: int, sink: int, guard: _Guard, pace: float, meter: progress.Meter) -> None:

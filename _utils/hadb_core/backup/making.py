@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files, untrusted
+from hadb_core import untrusted
 from hadb_core.backup import (
     binlog,
     hot_copy,
@@ -19,12 +19,14 @@ from hadb_core.backup import (
     manifest,
     progress,
     retention,
+    room,
     share,
     timelines,
     trial,
 )
 from hadb_core.backup.settings import Settings
 from hadb_core.database import db_facts
+from hadb_core.effects import unfinished
 from hadb_core.errors import HadbError
 from hadb_core.process import RunAll, run
 
@@ -32,7 +34,7 @@ from hadb_core.process import RunAll, run
 def size_of(volume: instance.Volume) -> int:
     """Return how many bytes a backup of an instance needs at most."""
     logs = [path for path in instance.logs_of(volume) if path.is_relative_to(volume.datadir)]
-    return sum(files.sizes(volume.datadir)) - sum(path.stat().st_size for path in logs if path.exists())
+    return room.length(volume.datadir) - sum(path.stat().st_size for path in logs if path.exists())
 
 
 def make(
@@ -43,22 +45,23 @@ def make(
     catalog.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     draft, size = draft_in(catalog.directory, volume.filesystem), size_of(volume)
     shutil.rmtree(draft, ignore_errors=True)
-    share.refuse_full(catalog.directory, size, "free space there, or keep fewer: hadb:backup:keep")
+    target = room.Disk(draft, "free space there, or keep fewer: hadb:backup:keep")
+    target._replace(path=catalog.directory).require(size)
     tell(f"Backing up to {site.directory}")
     before = instance.look(volume, catalog)
     tables = [path for name in db_facts.UPGRADE_FILES if (path := volume.datadir / name).exists()]
     tables_of = (untrusted.text(tables[0]).strip("\0\n") if tables else "") or server
     try:
         if flavour == "mysql":
-            hot_copy.clone(run_all, site.socket, draft)
+            hot_copy.clone(run_all, site.socket, target)
         else:
-            hot_copy.stream(config, site.socket, draft, size, tell)
+            hot_copy.stream(config, site.socket, target, size, tell)
         here = instance.look(volume, catalog)
         if not here or not before or here.timeline != before.timeline:
             raise HadbError("the database has moved, or its binlog was reset, while it was copied")
         tell("Starting a server from the copy and checking its tables")
         if flavour != "mysql":
-            hot_copy.prepare(run_all, draft)
+            hot_copy.prepare(target)
         tried = time.time()
         with trial.serving(run_all, draft, config):
             databases = trial.check(run_all)
@@ -70,7 +73,8 @@ def make(
             "server": server,
             "system_tables": tables_of,
             "databases": databases,
-            "bytes": sum(files.sizes(draft)),
+            "unfinished": unfinished.read(volume.datadir),
+            "bytes": room.length(draft),
             "seconds": round(time.time() - began),
             "trial_seconds": round(time.time() - tried, 1),
             "copied": datetime.datetime.fromtimestamp(here.at, datetime.timezone.utc).isoformat(),

@@ -6,11 +6,10 @@ import os
 import re
 import time
 from collections.abc import Sequence
-from pathlib import Path
 from typing import NamedTuple
 
-from hadb_core import files, untrusted
-from hadb_core.backup import binlog, commits, events, gtids, progress, share, trial
+from hadb_core import untrusted
+from hadb_core.backup import binlog, commits, events, gtids, progress, room, trial
 from hadb_core.backup.binlog import Commit, Segment
 from hadb_core.backup.timelines import told
 from hadb_core.database import db_server, db_sql
@@ -62,14 +61,12 @@ class Replay:
 
     copy
         Its data directory.
-    remedy
-        What to do when the disk of that fills up.
     """
 
-    def __init__(self, run_all: RunAll, copy: Path, remedy: str, tell: progress.Tell) -> None:
-        self._run_all, self._copy, self._remedy, self._tell = run_all, copy, remedy, tell
+    def __init__(self, run_all: RunAll, copy: room.Disk, tell: progress.Tell) -> None:
+        self._run_all, self._copy, self._tell = run_all, copy, tell
         self._sql = _DIALECTS[trial.flavour()]
-        self._relay_log = copy / f"{self._sql.relay_log}.000001"
+        self._relay_log = copy.path / f"{self._sql.relay_log}.000001"
         self._applied: list[Segment] = []
         self._events: dict[events.Event, str] | None = None
         self._position = ""
@@ -80,7 +77,8 @@ class Replay:
         for segment in segments:
             if self._events is None:
                 self._begin()
-            self._play(segment, meter)
+            with room.watched([self._copy], trial.discard):
+                self._play(segment, meter)
             self._applied.append(segment)
 
     def finish(self) -> list[str]:
@@ -90,7 +88,7 @@ class Replay:
         self._execute(f"RESET {self._sql.replica} ALL {self._sql.channel}")
         if trial.flavour() == "mariadb":
             self._execute(f"SET GLOBAL gtid_slave_pos = {db_sql.text(self._position)}")
-        for path in self._copy.glob(f"{trial.RELAY_LOG}*"):
+        for path in self._copy.path.glob(f"{trial.RELAY_LOG}*"):
             path.unlink()
         return events.enable_again(self._run_all, self._events, self._applied)
 
@@ -127,7 +125,7 @@ class Replay:
 
     def _write(self, head: bytes, segment: Segment) -> int:
         """Make a segment the relay log, and return the size of that."""
-        share.refuse_full(self._copy, segment.end - segment.start, self._remedy)
+        self._copy.require(segment.end - segment.start)
         with self._relay_log.open("wb") as relay_log:
             relay_log.write(head)
             for offset in range(segment.start, segment.end, _CHUNK):
@@ -150,8 +148,6 @@ class Replay:
         while (status := self._status())[f"{sql.replica.title()}_SQL_Running"] == "Yes":
             meter.add(max(0, int(status["Relay_Log_Pos"]) - at))
             at = max(at, int(status["Relay_Log_Pos"]))
-            if files.room(self._copy) < share.RESERVE:
-                share.refuse_full(self._copy, 0, self._remedy)
             time.sleep(pause)
             pause = min(pause * 1.2, _LONGEST_PAUSE)
         meter.add(end - at)

@@ -7,21 +7,23 @@ import datetime
 import json
 import re
 import tempfile
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from hadb_core import files
+from hadb_core import files, restic_url
+from hadb_core.backup import room
 from hadb_core.errors import CommandFailed, HadbError, NotReady
-from hadb_core.process import Result, directly, run
+from hadb_core.process import Result, run
 
 PATH = "/etc/hadb/offsite.json"
 TAG, VOLUME = "hadb", "volume="
 _SHORTEST_SECRET = 8  # characters; to hide a value such as `3` would garble a message
 _NOT_FOUND = 127  # the exit code of `env` for a program that is not there
-_CACHE = "/var/lib/hadb/restic"
+CACHE = Path("/var/lib/hadb/restic")
 _SECRETS = "/run/hadb"
 _SFTP = re.compile(r"sftp:(?://(?P<at>[^/]+?)(?::(?P<port>\d+))?/|(?P<short>[^:]+):).*")
+_STACK_FRAME = re.compile(r"^.*\n\t\S+\.(go|s):\d+.*$|^goroutine .*", re.MULTILINE)
 _SSH = "ssh -o BatchMode=yes -o ConnectTimeout=30 -o ServerAliveInterval=30"
 # restic says this of a repository that it cannot reach too; `init` then fails with the reason.
 _NO_REPOSITORY = "Is there a repository at the following location?"
@@ -36,6 +38,7 @@ class Remote(NamedTuple):
     environment: dict[str, str]
     ssh_key: str = ""
     ssh_host_key: str = ""
+    append_only: bool = False
 
 
 class Snapshot(NamedTuple):
@@ -55,27 +58,34 @@ class Repository:
         self._options = [
             f"--repo={remote.repository}",
             f"--password-file={secrets / 'password'}",
-            f"--cache-dir={_CACHE}",
+            f"--cache-dir={CACHE}",
             *_ssh(remote, secrets),
         ]
 
-    def run(self, *words: str, within: Path = Path("/"), answers: Collection[int] = (0,)) -> Result:
-        """Run one of restic's commands in a directory, however long it takes."""
+    def run(
+        self,
+        *words: str,
+        within: Path = Path("/"),
+        answers: Collection[int] = (0,),
+        filling: Sequence[room.Disk] = (),
+    ) -> Result:
+        """Run one of restic's commands in a directory, while its cache and the disks that it is filling have room."""
         argv = ["env", f"--chdir={within}", "restic", *self._options, *words]
-        secrets = [
-            self.remote.password,
-            *(one for one in self.remote.environment.values() if len(one) >= _SHORTEST_SECRET),
-        ]
+        given = (self.remote.password, *self.remote.environment.values())
+        secrets = [one for one in given if len(one) >= _SHORTEST_SECRET]
+        run_all = room.guarded(room.Disk(CACHE), *filling)
         try:
-            return run(
-                directly, argv, answers=answers, env=self.remote.environment, timeout=None, hide=secrets
-            )
+            return run(run_all, argv, answers=answers, env=self.remote.environment, hide=secrets)
         except CommandFailed as error:
             if error.code == _NOT_FOUND:
                 raise NotReady("restic is not installed on this node", "`salt-run hadb.deploy`") from None
             raise HadbError(
-                f"restic {words[0]} fails at {self.remote.repository}: {said(error.err)}"
+                f"restic {words[0]} fails at {self.remote.repository}: {said(error.err) or 'it was killed'}"
             ) from None
+
+    def of_volume(self, filesystem: str) -> tuple[str, str]:
+        """Return the options that mark, or select, the snapshots of one volume of the cluster."""
+        return f"--host={self.cluster}", f"--tag={TAG},{VOLUME}{filesystem}"
 
     def snapshots(self, *, create: bool = False) -> list[Snapshot]:
         """Return the cluster's snapshots, the oldest first; ``create``: initialise a repository that is not there."""
@@ -86,6 +96,8 @@ class Repository:
         except HadbError as error:
             if not create or _NO_REPOSITORY not in str(error):
                 raise
+            if fault := restic_url.fault(self.remote.repository):
+                raise HadbError(fault) from None
             self.run("init")
             return []
         found = (
@@ -95,6 +107,13 @@ class Repository:
             if tag.startswith(VOLUME)
         )
         return sorted(found, key=lambda one: one.time)
+
+
+def is_configured(repository: str | None) -> bool:
+    """Return whether this node has been given a repository."""
+    with contextlib.suppress(ValueError, KeyError):
+        return bool(json.loads(files.read(PATH) or "")["repository"] == repository)
+    return False
 
 
 @contextlib.contextmanager
@@ -112,13 +131,13 @@ def opened(cluster: str) -> Iterator[Repository]:
 
 
 def said(errors: str) -> str:
-    """Return the end of what restic has complained about, in one line; newer ones answer ``--json`` in JSON."""
+    """Return restic's first and last complaints, in one line; newer ones answer ``--json`` in JSON."""
     lines = []
-    for line in errors.splitlines()[-5:]:
+    for line in filter(str.strip, _STACK_FRAME.sub("", errors).splitlines()):
         with contextlib.suppress(ValueError, TypeError, KeyError):
             line = json.loads(line)["message"]  # noqa: PLW2901
         lines.append(line)
-    return " ".join(" ".join(lines).split())
+    return " ".join(" ".join([*lines[:1], *lines[1:][-3:]]).split())
 
 
 def _ssh(remote: Remote, secrets: Path) -> list[str]:

@@ -23,7 +23,7 @@ from hadb_core.backup import (
 )
 from hadb_core.checks import listing
 from hadb_core.effects import daemon, places
-from hadb_core.errors import HadbError, Refused
+from hadb_core.errors import HadbError, reason
 from hadb_core.process import directly
 
 _TICK = 1  # s
@@ -51,7 +51,7 @@ class Watch:
                     while server == places.socket_made(self._site.socket):
                         self._follow(volume, server, known)
                 except (HadbError, OSError) as error:
-                    known.error = error.reason if isinstance(error, Refused) else str(error)
+                    known.error = reason(error)
             else:
                 self.health = None
             time.sleep(_TICK)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -17,7 +17,6 @@ from hadb_core.errors import Refused
 
 # How a directory begins that is being made or removed. MySQL finds its files in no hidden one.
 PARTIAL = "partial-"
-RESERVE = 64 << 20  # bytes that stay free beside a copy
 PATIENCE = 30  # s
 
 
@@ -92,12 +91,13 @@ def refuse_unmounted(directory: str) -> None:
         )
 
 
-def refuse_full(place: Path, needed: int, remedy: str) -> None:
-    """Raise Refused where so many bytes do not fit."""
-    if (free := files.room(place)) < needed + RESERVE:
-        raise Refused(
-            f"{place} has {free >> 20} MiB free, and {(needed + RESERVE) >> 20} MiB are needed", remedy
-        )
+@contextlib.contextmanager
+def errors_as_messages() -> Iterator[None]:
+    """Raise the error of a full or failing disk as hadb's own, for which Salt prints no traceback."""
+    try:
+        yield
+    except OSError as error:
+        raise Refused(str(error), "check that filesystem with `df`, then run this again") from None
 
 
 def in_time(act: Callable[[], object], seconds: float) -> bool:

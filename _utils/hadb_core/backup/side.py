@@ -11,7 +11,7 @@ import socket as network
 from pathlib import Path
 
 from hadb_core import files
-from hadb_core.backup import memory, progress, share, staging, trial
+from hadb_core.backup import memory, progress, room, share, staging, trial
 from hadb_core.backup.recovery import Recovery, Route
 from hadb_core.database import db_server
 from hadb_core.effects.private_server import PrivateServer
@@ -44,12 +44,15 @@ def place_for(able: Recovery, route: Route, config: str) -> Path:
         )
     on_share = able.catalog.directory / f"{share.PARTIAL}copy-{able.site.cluster}-{network.gethostname()}"
     # The next backup has to fit on the share too.
-    room = {ON_NODE: _room(ON_NODE), on_share: _room(on_share) - route.backup.about["bytes"]}
-    size = staging.size_of(route) + staging.redo_size(config)
-    for place, free in room.items():
+    spare_in = {
+        ON_NODE: _room(ON_NODE),
+        on_share: _room(on_share) - room.length(able.catalog.directory / route.backup.name),
+    }
+    size = staging.size_of(able.catalog.directory, route, config)
+    for place, free in spare_in.items():
         if free >= size:
             return place
-    listed = " and ".join(f"{max(0, free) >> 20} MiB in {place.parent}" for place, free in room.items())
+    listed = " and ".join(f"{max(0, free) >> 20} MiB in {place.parent}" for place, free in spare_in.items())
     raise Refused(f"the copy needs {size >> 20} MiB, and this node has {listed} to spare", staging.FREE_SPACE)
 
 
@@ -63,7 +66,9 @@ def make(
         ON_NODE.symlink_to(place)
     try:
         place.mkdir(mode=0o700)
-        with staging.replayed(run_all, backup, route, place, config, staging.FREE_SPACE, tell) as replay:
+        with staging.replayed(
+            run_all, backup, route, room.Disk(place, staging.FREE_SPACE), config, tell
+        ) as replay:
             warnings = replay.finish()
         trial.start(run_all, DIRECTORY, place, config, _READ_ONLY)
     except BaseException:

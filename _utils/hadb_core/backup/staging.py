@@ -4,21 +4,23 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from hadb_core import files
-from hadb_core.backup import manifest, memory, progress, trial
+from hadb_core.backup import manifest, memory, progress, room, trial
 from hadb_core.backup.recovery import Route
 from hadb_core.backup.replay import Replay
 from hadb_core.backup.timelines import Backup
-from hadb_core.database import db_config, db_facts, db_pending
+from hadb_core.database import db_config, db_datadir, db_facts, db_pending
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 
 GROW = (
     "remove old data (*.before-*), `salt-run state.orchestrate hadb.orch.grow`, or restore single databases"
 )
+GROW_VOLUME = "remove old data (*.before-*) from the volume, or `salt-run state.orchestrate hadb.orch.grow`"
 FREE_SPACE = "free space there for a working copy"
 _CHUNK = 8 << 20
 
@@ -54,16 +56,28 @@ def redo_size(config: str) -> int:
     )
 
 
-def size_of(route: Route) -> int:
+def size_of(directory: Path, route: Route, config: str) -> int:
     """Return about how many bytes a copy has at the end of a route; the replay stops before a disk is full."""
-    size = int(route.backup.about["bytes"])
+    size = room.length(directory / route.backup.name)
     # Most of a busy day's binlogs changes rows in place.
-    return size + min(sum(one.end - one.start for one in route.segments), size)
+    return size + min(sum(one.end - one.start for one in route.segments), size) + redo_size(config)
+
+
+def discard(datadir: str | Path) -> None:
+    """Remove what a killed restore has left: the trial server, and its copy on the volume."""
+    trial.discard()
+    shutil.rmtree(db_datadir.partial_of(str(datadir)), ignore_errors=True)
 
 
 @contextlib.contextmanager
 def opened(
-    run_all: RunAll, backup: Path, copy: Path, config: str, tell: progress.Tell, *, to_replay: bool = False
+    run_all: RunAll,
+    backup: Path,
+    copy: room.Disk,
+    config: str,
+    tell: progress.Tell,
+    *,
+    to_replay: bool = False,
 ) -> Iterator[None]:
     """Copy a backup into an empty directory, check the copy, and run the trial server from it.
 
@@ -72,16 +86,18 @@ def opened(
 
     Raises ``manifest.Damaged`` where the backup is.
     """
-    meter = progress.Meter(tell, "Copying", sum(files.sizes(backup)))
+    meter = progress.Meter(tell, "Copying", room.length(backup))
     for source in sorted(backup.rglob("*")):
+        target = copy.path / source.relative_to(backup)
         if source.is_dir():
-            (copy / source.relative_to(backup)).mkdir(mode=0o700)
+            target.mkdir(mode=0o700)
         else:
-            _copy(source, copy / source.relative_to(backup), meter)
+            _copy(source, target, copy, meter)
     tell("Verifying the copy and starting a server from it")
-    has_checksums = manifest.verify(copy)
-    (copy / manifest.NAME).unlink()
-    with trial.serving(run_all, copy, config, memory.buffer_pool(config) if to_replay else 0):
+    has_checksums = manifest.verify(copy.path)
+    (copy.path / manifest.NAME).unlink()
+    copy.require(redo_size(config) if to_replay else 0)
+    with trial.serving(run_all, copy.path, config, memory.buffer_pool(config) if to_replay else 0):
         if not has_checksums:
             trial.check(run_all)
         yield
@@ -89,17 +105,18 @@ def opened(
 
 @contextlib.contextmanager
 def replayed(
-    run_all: RunAll, backup: Path, route: Route, copy: Path, config: str, remedy: str, tell: progress.Tell
+    run_all: RunAll, backup: Path, route: Route, copy: room.Disk, config: str, tell: progress.Tell
 ) -> Iterator[Replay]:
-    """Do what :func:`opened` does, and bring the copy to the end of a route; ``remedy`` is for a full disk."""
+    """Do what :func:`opened` does, and bring the copy to the end of a route."""
     with opened(run_all, backup, copy, config, tell, to_replay=True):
-        replay = Replay(run_all, copy, remedy, tell)
+        replay = Replay(run_all, copy, tell)
         replay.apply(route.segments)
         yield replay
 
 
-def _copy(source: Path, target: Path, meter: progress.Meter) -> None:
+def _copy(source: Path, target: Path, disk: room.Disk, meter: progress.Meter) -> None:
     with source.open("rb") as reader, target.open("wb") as writer:
         os.fchmod(writer.fileno(), 0o660)
         while count := os.sendfile(writer.fileno(), reader.fileno(), None, _CHUNK):
             meter.add(count)
+            disk.require()

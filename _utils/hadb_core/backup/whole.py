@@ -12,10 +12,12 @@ from hadb_core.backup import (
     archive,
     binlog,
     continuity,
+    events,
     exchange,
     gtids,
     instance,
     progress,
+    room,
     share,
     staging,
     timelines,
@@ -26,6 +28,7 @@ from hadb_core.backup.recovery import LATEST, Recovery, Route
 from hadb_core.backup.replay import Replay
 from hadb_core.backup.timelines import Timeline
 from hadb_core.database import db_datadir, db_facts
+from hadb_core.effects import unfinished
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, run
 
@@ -51,8 +54,8 @@ class Restore:
     def refuse_full(self, route: Route) -> None:
         """Raise Refused where backup, redo log and what the binlogs add do not fit beside the live data."""
         staging.refuse_scattered(self._config, self._volume.datadir)
-        needed = staging.size_of(route) + staging.redo_size(self._config)
-        share.refuse_full(self._draft.parent, needed - sum(files.sizes(self._draft)), staging.GROW)
+        needed = staging.size_of(self._directory, route, self._config)
+        room.Disk(self._draft.parent, staging.GROW).require(needed - sum(files.sizes(self._draft)))
 
     @contextlib.contextmanager
     def staged(self, route: Route) -> Iterator[None]:
@@ -62,7 +65,7 @@ class Restore:
         with (
             files.scratch(self._draft),
             staging.replayed(
-                self._run_all, backup, route, self._draft, self._config, staging.GROW, self._tell
+                self._run_all, backup, route, room.Disk(self._draft, staging.GROW), self._config, self._tell
             ) as self._replay,
         ):
             yield
@@ -76,7 +79,8 @@ class Restore:
             nonlocal route
             route = self._caught_up(route, until or LATEST) if follows else route
             self._domains = gtids.domains(self._run_all, self._draft)
-            self.warnings += self._replay.finish()
+            self.warnings += [*self._replay.finish(), *events.disable_overdue(self._run_all)]
+            self._pass_on_unfinished(route)
             if db_facts.flavour(about["server"]) == "mysql":
                 gtids.renew_mysql(self._run_all, self._draft)
             trial.end()
@@ -117,6 +121,15 @@ class Restore:
         # A restore that failed has not come to archive its last binlogs.
         self._archive(_moved(before, datadir, here.timeline.began if here else before.at))
         return done
+
+    def _pass_on_unfinished(self, route: Route) -> None:
+        """Have the restored data say so if it is of a time when databases were half loaded."""
+        datadir = self._volume.datadir
+        half = {} if route.segments else route.backup.about.get("unfinished", {})
+        if route.through >= unfinished.since(datadir):
+            half = half | unfinished.read(datadir)
+        unfinished.write(self._draft, half)
+        self.warnings += map(str, unfinished.findings(half))
 
     def _rolled_back(self) -> str:
         here = self._look()

@@ -19,7 +19,16 @@ from hadb_core.database import (
     db_paths,
     db_settings,
 )
-from hadb_core.effects import accounts, attributes, db_client, expiry, option_trial, places, server_paths
+from hadb_core.effects import (
+    accounts,
+    attributes,
+    db_client,
+    expiry,
+    option_trial,
+    places,
+    server_paths,
+    unfinished,
+)
 from hadb_core.errors import Refused
 from hadb_core.findings import Finding, finding
 from hadb_core.port import instance
@@ -62,6 +71,11 @@ def apparmor(node: Node) -> Iterator[Finding]:
     """AppArmor lets the server use its paths."""
     profiles = places.apparmor(node.database["flavour"], binary=node.database["binary"])
     return db_fitness.confined(node.database, node.backup.get("directory", ""), profiles, _settings(node))
+
+
+def restore(node: Node) -> Iterator[Finding]:
+    """No restore has left a database half loaded."""
+    return unfinished.findings(unfinished.read(Path(node.database["datadir"])))
 
 
 def port(node: Node) -> Iterator[Finding]:

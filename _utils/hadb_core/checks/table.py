@@ -91,6 +91,7 @@ CHECKS = (
     Check("key-differs", ERROR, PASSIVE, 10, server.shared_files),
     # The service is impaired.
     Check("volume-full", WARNING, ACTIVE, By.PROBES),
+    Check("restore-unfinished", WARNING, ACTIVE, 5, server.restore),
     Check("writes-blocked", WARNING, ACTIVE, By.PROBES),
     Check("connections-full", WARNING, ACTIVE, By.PROBES),
     Check("overloaded", WARNING, ACTIVE, By.PROBES),
@@ -142,6 +143,8 @@ CHECKS = (
     Check("binlog-filtered", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-failed", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-late", WARNING, ACTIVE, By.ARCHIVER),
+    Check("offsite-check", WARNING, ACTIVE, By.ARCHIVER),
+    Check("offsite-prune", WARNING, ACTIVE, By.ARCHIVER),
     # A site may have chosen these, so they must not keep its status at WARNING.
     Check("single-path", WARNING, BOTH, By.VERIFY, storage.paths),
     Check("delay-below-pill", WARNING, ACTIVE, By.VERIFY, sbd.safety),

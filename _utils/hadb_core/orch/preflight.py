@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
+from hadb_core import restic_url
 from hadb_core.database import db_config, db_paths
 from hadb_core.errors import Refused
 from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
@@ -68,6 +69,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _configuration,
         _settings,
         _paths,
+        _repository,
     )
     return found + [finding for one in checks for finding in one(document, usable)]
 
@@ -88,6 +90,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     examples = sorted({key for system in told.values() for key in system.get("placeholders", ())})
     found = [f"{key}: is still the example value, which is public; write a secret of your own" for key in examples]
     found += db_paths.remarks(db_config.wanted(document), document["storage"]["filesystem"]["mount_point"])
+    found += _misspelt_repository(document, told.values(), in_use=True)
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
         f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
@@ -389,6 +392,19 @@ def _settings(document: Document, facts: Facts) -> Iterator[Finding]:
     for fault in dict.fromkeys(told):
         nodes = [node for node, known in facts.items() if fault in known.get("settings", ())]
         yield Finding(nodes[0] if len(nodes) == 1 else "cluster", "settings", "", fault, "")
+
+
+def _repository(document: Document, facts: Facts) -> Iterator[Finding]:
+    """One that a node uses already is only a warning: the cluster's snapshots may be there."""
+    told = [system for _, system in _systems(facts)]
+    if len(told) == len(document["nodes"]):
+        for fault in _misspelt_repository(document, told, in_use=False):
+            yield Finding("cluster", "pillar", "", fault, "")
+
+
+def _misspelt_repository(document: Document, systems: Iterable[Mapping[str, Any]], *, in_use: bool) -> list[str]:
+    fault = restic_url.fault(document["backup"].get("offsite", {}).get("repository", ""))
+    return [fault] if fault and any(system.get("uses_repository") for system in systems) == in_use else []
 
 
 def _paths(document: Document, facts: Facts) -> Iterator[Finding]:

@@ -171,23 +171,30 @@ DATABASE = record(
     ("accounts",),
 )
 
+
+def _credential(description: str) -> Schema:
+    """Return the schema of a secret that others have issued, by rules of their own."""
+    one_line = r"^[^\x00-\x1f“„‘«][^\x00-\x1f]{0,8191}$"
+    return text(description, one_line, "one line of at most 8192 characters") | {"secret": True}
+
+
 OFFSITE = record(
     "An encrypted copy of backups and binlogs off the site, by restic.",
     {
         "repository": text(
             "The repository, in restic's syntax. It is initialised if it does not exist.",
-            r"^(s3:[^\s@]+|swift:[^\s@]+|sftp:(//)?[A-Za-z0-9\[][^\s\"',]*[:/][^\s\"',]+)$",
-            "a restic repository that begins with s3:, swift: or sftp:",
+            r"^(s3:[^\s@]+|swift:[^\n@]+|sftp:(//)?[A-Za-z0-9\[][^\s\"',]*[:/][^\n\"',]+)$",
+            "sftp:USER@HOST:/PATH, s3:https://HOST/BUCKET or swift:CONTAINER:/PATH, with credentials under environment",
             "sftp:backup@vault.example.org:/srv/restic",
         ),
-        "password": secret("It encrypts the repository; without it nothing can be restored from there.", 128),
+        "password": _credential("It encrypts the repository; without it nothing can be restored from there."),
         "environment": {
             "type": "object",
             "description": "restic's variables for S3 or Swift, such as AWS_ACCESS_KEY_ID or OS_AUTH_URL.",
             "names": r"^[A-Z][A-Z0-9_]{1,63}$",
             "called": "capital letters, digits and _",
             "example": {"AWS_SECRET_ACCESS_KEY": "..."},
-            "additionalProperties": secret("Value.", 512, 1),
+            "additionalProperties": _credential("Value."),
         },
         "ssh_key": _pem(
             "For SFTP: the private key, without a passphrase. Left out: root's own.", "/root/.ssh/vault"
@@ -201,6 +208,9 @@ OFFSITE = record(
         ),
         "every": time("Interval between two copies; default 15 minutes.", "s", 60, 86400),
         "keep_days": number("Retention: the last snapshot of so many days is kept; default 30.", 1, 3660),
+        "append_only": flag(
+            "The repository lets the nodes delete only locks, so hadb never prunes it; default false."
+        ),
     },
     ("repository", "password"),
 )

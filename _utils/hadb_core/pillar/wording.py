@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from hadb_core import restic_url
 from hadb_core.pillar.schema_kinds import Schema
 
 # Stands for a secret in a proposed line.
@@ -34,7 +35,7 @@ def shown(value: Any, schema: Schema) -> str:
         return "one value (not shown)"
     if isinstance(value, bool):
         return str(value).lower()
-    text = repr(value) if not isinstance(value, bytes) else "a !!binary value"
+    text = restic_url.shown(repr(value)) if not isinstance(value, bytes) else "a !!binary value"
     return text if len(text) <= _LONGEST_SHOWN else f"{text[:_LONGEST_SHOWN]}..."
 
 

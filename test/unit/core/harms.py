@@ -26,6 +26,7 @@ from hadb_core.storage import sbd
 
 LISTENS = "   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000 00:00000000\n"
 UNKNOWN = "2026-12-19 18:30:46 0 [ERROR] mariadbd: unknown variable 'max_conections=500'"
+FRESH = 2**32  # as the time of a copy that is never overdue
 NO_VOTE = "         1          1   A,NV,NMW db1 (local)\n"
 
 
@@ -357,6 +358,8 @@ HARMS = (
     Harm("mount-point", "stranger is mounted at", mount_stranger),
     Harm("mount-point", "by a symbolic link", link_mount_point),
     Harm("hidden-files", "on the local disk: ibdata1", lambda host: host.write("dbmnt/ibdata1")),
+    Harm("restore-unfinished", "the restore of nova has not finished",
+         lambda host: host.write("dbmnt/mysql/.hadb-unfinished", '{"nova": "/backup/nova-before-x.sql"}')),
     Harm("filesystem-type", "the volume holds xfs", lambda host: host.mount(host.home / "dbmnt", "252:2", "xfs")),
     Harm("filesystem-errors", "has recorded 3 errors", lambda host: host.write("ext4/dm-2/errors_count", "3\n")),
     Harm("root-read-only", "the root filesystem is read-only", lambda host: host.mount("/", options="ro")),
@@ -416,4 +419,6 @@ HARMS = (
     of_archiver("binlog-filtered", "binlog_do_db", omissions=("binlog_do_db",)),
     of_archiver("offsite-failed", "no route", offsite=health.Offsite(0, "no route")),
     of_archiver("offsite-late", "no off-site copy yet", offsite=health.Offsite()),
+    of_archiver("offsite-check", "no pack", offsite=health.Offsite(FRESH, check=health.Chore(0, "no pack"))),
+    of_archiver("offsite-prune", "denied", offsite=health.Offsite(FRESH, prune=health.Chore(0, "denied"))),
 )  # fmt: skip

@@ -494,3 +494,12 @@ def test_the_secrets_of_the_example_are_warned_of():
     named = [line.partition(": ")[0] for line in warnings(document(), facts)]
     assert len(named) == 4 and "hadb:nodes:db2:bmc:password" in named
     assert placeholders(load("test/lab/pillar.sls")["hadb"]) == []
+
+
+def test_a_misspelt_repository_is_refused_unless_a_node_uses_it():
+    site, facts = document(), blank()
+    site["backup"] = {**site["backup"], "offsite": {"repository": "sftp:me@vault:2222/srv"}}
+    right = "sftp://me@vault:2222//srv"
+    assert right in report(check(site, facts)) and right not in str(warnings(site, facts))
+    facts["db2"]["system"]["uses_repository"] = True
+    assert right not in report(check(site, facts)) and right in str(warnings(site, facts))

@@ -1,0 +1,158 @@
+"""Loading a dump in the place of live databases: only behind a whole way back, and with room for both ways."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterable
+from pathlib import Path
+
+from hadb_core import files
+from hadb_core.backup import dumps, progress, room, safety, single, staging, trial
+from hadb_core.effects import db_client, unfinished
+from hadb_core.errors import CommandFailed, HadbError, Refused, reason
+from hadb_core.process import RunAll
+
+_LOCK_TIMEOUT = "ERROR 1205 "
+_OPEN_TRANSACTIONS = (
+    "SELECT JSON_OBJECT('id', ID, 'user', USER, 'host', HOST) FROM information_schema.PROCESSLIST"
+    " JOIN information_schema.INNODB_TRX ON trx_mysql_thread_id = ID ORDER BY trx_started LIMIT 5;\n"
+)
+
+
+def peak(new: dumps.Cost, old: dumps.Cost, freed: int) -> int:
+    """Return the most bytes that a load takes of the volume, if it fails at its end and the old data is loaded."""
+    return new.binlog + max(new.tables - freed, old.binlog)
+
+
+def way_back(old: str | Path) -> str:
+    """Return how an operator undoes a restore."""
+    return f"{unfinished.undo_command(old)} brings the old data back"
+
+
+class Replacement:
+    """Of some databases of the live server; ``warnings`` says what failed without failing it."""
+
+    def __init__(self, run_all: RunAll, socket: str, databases: Iterable[str]) -> None:
+        self._run_all, self._socket, self._databases = run_all, socket, list(databases)
+        self._names = ", ".join(self._databases)
+        self._live = {
+            name: folder
+            for name, folder in single.folders(run_all, socket).items()
+            if name in self._databases
+        }
+        self._volume = room.Disk(Path(db_client.datadir(run_all, socket)), staging.GROW_VOLUME)
+        self._unfinished = unfinished.read(self._volume.path)
+        self.warnings: list[str] = []
+
+    def estimate(self, new: dumps.Cost) -> None:
+        """Warn, in a dry run, where the volume seems too small."""
+        tables = sum(map(room.length, self._live.values()))
+        try:
+            self._require_room(new, dumps.Cost(tables, tables))
+        except room.Full as shortage:
+            self.warnings.append(f"by an estimate, {shortage}")
+
+    def carry_out(self, dump: dumps.Dump, scratch: Path, allow_damaged: bool, tell: progress.Tell) -> str:
+        """Load a dump, and return the file that has the old databases; ``""`` where there were none.
+
+        scratch
+            In the backup directory, which gets that file.
+
+        After a failure it loads that file. Raises HadbError, with the command for it where that fails too.
+        """
+        earlier = self._earlier_dump(dump)
+        self._require_room(dump.cost)
+        self._refuse_locked()
+        tell(f"Saving the old data of {self._names}")
+        saved = safety.draft(self._socket, self._databases, self._live, scratch)
+        if not earlier and not allow_damaged:
+            safety.refuse_incomplete(saved)
+        self._require_room(dump.cost, dumps.NO_COST if earlier else saved.cost)
+        self._refuse_locked()
+        is_whole = not saved.faults and not earlier
+        name = safety.keep(self._run_all, saved, scratch.parent, self._live.values(), is_whole)
+        saved = dataclasses.replace(saved, path=name)
+        self.warnings += filter(None, [safety.shortcoming(saved)])
+        old = earlier or str(saved.path)
+        unfinished.write(self._volume.path, self._unfinished | dict.fromkeys(self._databases, old))
+        tell(f"Loading {self._names}; {way_back(old)}")
+        try:
+            self._load(dump)
+        except (HadbError, OSError) as error:
+            raise self._failure(error, old, None if earlier else saved) from None
+        if not self._live and not earlier:
+            saved.path.unlink()
+            return ""
+        return str(saved.path) if old == str(dump.path) else old
+
+    def _earlier_dump(self, dump: dumps.Dump) -> str:
+        """Return the way back of an unfinished restore of these databases, which stays the way back."""
+        earlier = {self._unfinished.get(name, "") for name in self._databases}
+        if str(dump.path) in earlier:
+            return str(dump.path)
+        # No one dump would have the old data of all of them.
+        if len(earlier) > 1:
+            names = [name for name, old in self._unfinished.items() if old == max(earlier)]
+            raise Refused(
+                f"an earlier restore of {', '.join(names)} has not finished",
+                f"first restore that alone, or {way_back(max(earlier))}",
+            )
+        return earlier.pop()
+
+    def _load(self, dump: dumps.Dump) -> None:
+        if skipped := dumps.load(self._run_all, dump, self._socket, self._volume):
+            self.warnings.append(
+                f"views are left out, because they need what is not there: {', '.join(skipped)}"
+            )
+        # A dump of release 1.1 lacks the databases that its restore added, and is no way back for them.
+        left = {
+            name: "" if old == str(dump.path) else old
+            for name, old in self._unfinished.items()
+            if name not in self._databases
+        }
+        unfinished.write(self._volume.path, left)
+
+    def _failure(self, error: Exception, old: str, saved: dumps.Dump | None) -> HadbError:
+        """Load the old data again if there is a dump to try, and return what to tell."""
+        if saved:
+            try:
+                self._load(saved)
+            except (HadbError, OSError):
+                pass
+            else:
+                outcome = "; ".join(
+                    [f"The old data is {'partly ' if saved.faults else ''}back", *self.warnings]
+                )
+                return HadbError(f"{self._names} was not restored: {error}. {outcome}")
+        first = f"{error.remedy}; then " if isinstance(error, room.Full) else ""
+        return Refused(
+            f"{self._names} is half restored: {reason(error)}", f"{first}restore it again, or {way_back(old)}"
+        )
+
+    def _require_room(self, new: dumps.Cost, old: dumps.Cost = dumps.NO_COST) -> None:
+        (server,) = db_client.query(
+            self._run_all, "SELECT JSON_OBJECT('logs', @@log_bin + 0);\n", self._socket
+        )
+        if not server["logs"]:
+            new, old = new._replace(binlog=0), dumps.NO_COST
+        freed = sum(sum(files.sizes(folder)) for folder in self._live.values())
+        self._volume.require(peak(new, old, freed))
+
+    def _refuse_locked(self) -> None:
+        """Raise Refused where a session would keep the databases from being dropped."""
+        tables = trial.tables(self._run_all, self._socket, views=False)
+        locks = ", ".join(f"{table} WRITE" for name in self._live for table in tables.get(name, ()))
+        probe = f"SET lock_wait_timeout = {dumps.LOCK_WAIT}; LOCK TABLES {locks};\n"
+        try:
+            db_client.execute(self._run_all, probe if locks else "", self._socket)
+        except CommandFailed as error:
+            # A damaged table cannot be locked either, and is what a restore is for.
+            if _LOCK_TIMEOUT not in error.err:
+                return
+            sessions = db_client.query(self._run_all, _OPEN_TRANSACTIONS, self._socket)
+            listed = ", ".join(f"session {one['id']} of {one['user']}@{one['host']}" for one in sessions)
+            raise Refused(
+                f"{', '.join(self._live)} has been in use for {dumps.LOCK_WAIT} s, so nothing was changed; "
+                f"open transactions, the oldest first: {listed or 'none'}",
+                "stop its clients, or find the session with SHOW PROCESSLIST and KILL it",
+            ) from None

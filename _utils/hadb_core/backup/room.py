@@ -1,0 +1,102 @@
+"""Free space for the live server: planned before a long write, and watched while it lasts."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import subprocess
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from hadb_core import files
+from hadb_core.errors import Refused
+from hadb_core.process import RunAll
+
+# A twentieth of a filesystem stays free, within these bytes.
+_LEAST_RESERVE, _MOST_RESERVE = 64 << 20, 2 << 30
+_LOOK = 0.02  # s
+
+
+class Full(Refused):
+    """A write would take what is reserved."""
+
+
+class Disk(NamedTuple):
+    """The filesystem of a path, and what an operator does when it is full."""
+
+    path: Path
+    remedy: str = "free space there"
+
+    def require(self, needed: int = 0) -> None:
+        """Raise :class:`Full` unless so many bytes fit beside the reserve."""
+        total, _, free = shutil.disk_usage(files.nearest(self.path))
+        reserve = max(_LEAST_RESERVE, min(total // 20, _MOST_RESERVE))
+        if free < needed + reserve:
+            raise Full(
+                f"{self.path} has {free >> 20} MiB free, and {(needed + reserve) >> 20} MiB are needed, "
+                f"with a reserve of {reserve >> 20}",
+                self.remedy,
+            )
+
+
+def length(folder: Path) -> int:
+    """Return the bytes that a copy of a directory takes. Its files may take fewer: holes, or a compressing share."""
+    total = 0
+    for place, _, names in os.walk(folder):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                total += Path(place, name).lstat().st_size
+    return total
+
+
+@contextlib.contextmanager
+def watched(disks: Sequence[Disk], stop: Callable[[], object]) -> Iterator[None]:
+    """Call ``stop`` when a disk is down to its reserve during a block, which then raises :class:`Full`."""
+    ended = threading.Event()
+    shortages: list[Full] = []
+
+    def watch() -> None:
+        try:
+            while not ended.wait(_LOOK):
+                for disk in disks:
+                    # Whoever writes there hears of a disk that fails.
+                    with contextlib.suppress(OSError):
+                        disk.require()
+        except Full as shortage:
+            if not ended.is_set():
+                shortages.append(shortage)
+                stop()
+
+    # Never joined: it may hang with a share.
+    threading.Thread(target=watch, daemon=True).start()
+    try:
+        yield
+    finally:
+        ended.set()
+        if shortages:
+            raise shortages[0] from None
+
+
+def guarded(*disks: Disk) -> RunAll:
+    """Return what runs programs for ``process.run`` without a timeout. They end with their room, and with hadb."""
+
+    def run_all(argv: list[str], **how: Any) -> dict[str, Any]:
+        with (
+            subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", *argv],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                env={**os.environ, **how["env"]},
+                encoding="utf-8",
+                errors="replace",
+            ) as program,
+            watched(disks, program.kill),
+        ):
+            out, err = program.communicate()
+        return {"retcode": program.returncode, "stdout": out, "stderr": err}
+
+    return run_all

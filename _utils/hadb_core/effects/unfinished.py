@@ -1,0 +1,59 @@
+"""Which databases a restore has left half loaded. The record lies in the data directory, so it follows a failover."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from hadb_core import files, untrusted
+from hadb_core.findings import Finding, finding
+
+_RECORD = ".hadb-unfinished"
+# The server's account can write the record, and root will type the command that is made of it.
+_DUMP = re.compile(r".*/[\w.%~-]+\.sql", re.ASCII)
+
+
+def read(datadir: Path) -> dict[str, str]:
+    """Return for each half loaded database the dump that undoes that; release 1.1 had none for a new database."""
+    recorded = untrusted.strings(datadir / _RECORD)
+    return {name: dump if _DUMP.fullmatch(dump) else "" for name, dump in recorded.items()}
+
+
+def since(datadir: Path) -> float:
+    """Return when the record was written, in seconds since 1970."""
+    return files.changed(datadir / _RECORD) / 1e9
+
+
+def write(datadir: Path, dumps: Mapping[str, str]) -> None:
+    """Record what :func:`read` returns, so that it outlasts a power cut."""
+    # Never into the empty mount point of a volume that has moved.
+    datadir.stat()
+    if not dumps:
+        (datadir / _RECORD).unlink(missing_ok=True)
+        files.sync(datadir)
+    elif dumps != read(datadir):
+        files.replace(datadir / _RECORD, json.dumps(dumps))
+
+
+def undo_command(dump: str | Path) -> str:
+    """Return the command that loads a safety dump."""
+    return f"`salt-run hadb.restore {Path(dump).name} undo=True`"
+
+
+def findings(dumps: Mapping[str, str]) -> Iterator[Finding]:
+    """Yield one finding for each restore in a record."""
+    for dump in dict.fromkeys(dumps.values()):
+        names = [re.sub(r"[^\w $.-]", "?", name) for name in dumps if dumps[name] == dump]
+        remedy = (
+            f"{undo_command(dump)} brings the old data back"
+            if dump
+            else f"`salt-run hadb.restore database={shlex.quote(','.join(names))} replace=True` finishes it"
+        )
+        yield finding(
+            "restore-unfinished",
+            f"the restore of {', '.join(names)} has not finished, so tables or rows are missing",
+            f"unless it is still running, {remedy}",
+        )

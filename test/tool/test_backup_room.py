@@ -1,0 +1,67 @@
+"""Backups and restores on small filesystems: they plan with what they really write, and stop before a disk is full."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+from backup_site import PLACE
+from chroots import AFFORDED
+from database_chroot import Failed
+
+from hadb_core.backup import dumps
+
+MIB = 1 << 20
+RESERVE = 64 * MIB
+
+
+@pytest.fixture
+def small(request, sites):
+    site = sites(getattr(request, "param", "trixie"), disks=(900, 800))
+    site.insert(1, 2)
+    return site
+
+
+def logged(site):
+    return sum(log[1] for log in site.query("SHOW BINARY LOGS"))
+
+
+@pytest.mark.parametrize(
+    "rows", ["seq, REPEAT('x', 200)", "1 << 0 AS a, 1 << 1 AS b, 1 << 2 AS c, 1 << 3 AS d"]
+)
+def test_a_load_writes_no_more_binlog_than_is_planned(site, rows):
+    site.query(f"CREATE TABLE shop.many SELECT {rows} FROM shop.seq_1_to_100000")
+    site.backup()
+    before = logged(site)
+    planned = dumps.read(site.outside(site.restore_databases("shop")["old"])).cost.binlog
+    assert planned / 2 < logged(site) - before <= planned
+
+
+def test_a_volume_with_room_for_one_way_only_is_refused_before_the_drop(small):
+    small.add_bulk(20)
+    small.backup()
+    small.insert(3)
+    small.fill(small.datadir.parent, RESERVE + 36 * MIB)
+    assert "by an estimate" in small.restore_databases("shop", test=True)["warnings"][0]
+    with pytest.raises(Failed, match="has 100 MiB free, and .* hadb.orch.grow"):
+        small.restore_databases("shop")
+    assert (small.rows(), small.unfinished(), list(small.share.glob("*.sql"))) == ([1, 2, 3], "", [])
+
+
+def test_a_backup_with_holes_is_planned_by_its_lengths(small):
+    holes = small.share / small.backup() / "holes"
+    holes.touch()
+    os.truncate(holes, 900 * MIB)
+    for restore in (small.restore, lambda **how: small.restore_databases("shop", **how)):
+        with pytest.raises(Failed, match="MiB free, and .* are needed"):
+            restore(test=True)
+
+
+@pytest.mark.parametrize("small", AFFORDED, indirect=True)
+def test_a_backup_stops_when_its_directory_fills_up(small):
+    (small.work / "run/progress").write_text(f"fallocate -l {800 - 70}M /run/site/filler")
+    with pytest.raises(Failed, match="MiB free.*keep fewer"):
+        small.backup(progress=True)
+    assert list(small.share.iterdir()) == [] and "MiB free" in small.call("dbbackup.last")["error"]
+    small.make_room()
+    assert [small.backup()] == list(small.call("dbbackup.available", PLACE))

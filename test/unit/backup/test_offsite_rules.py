@@ -1,0 +1,111 @@
+"""How repository URLs are read, and when check and prune run."""
+
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from hadb_core import restic_url
+from hadb_core.backup import restic, upkeep
+from hadb_core.backup.health import Chore, Offsite, of_chores
+from hadb_core.errors import HadbError
+from hadb_core.pillar import validate
+from hadb_core.pillar.schema_database import OFFSITE
+from hadb_core.process import Result
+
+DAY, HOUR = 86400, 3600
+
+
+@pytest.mark.parametrize(
+    ("written", "meant"),
+    [
+        ("sftp:me@vault:2222/srv/r", "sftp://me@vault:2222//srv/r"),
+        ("sftp:me@vault:2222:/srv/r", "sftp://me@vault:2222//srv/r"),
+        ("sftp://me@vault:/srv/r", "sftp://me@vault//srv/r"),
+        ("sftp:me@[fd00::1]:/srv/r", "sftp://me@[fd00::1]//srv/r"),
+        ("sftp:me@vault/srv/r", "sftp:me@vault:/srv/r"),
+        ("sftp:vault:~/my backups", "sftp:vault:my backups"),
+        ("sftp://me:s3cret@vault//srv/r", "sftp://me@vault//srv/r"),
+        ("swift:backups", "swift:backups:/"),
+        ("swift:backups/nova", "swift:backups:/nova"),
+        ("s3://backups", "s3:https://s3.example.org/backups"),
+        ("s3:https://rgw:7480/", "s3:https://rgw:7480/nova-db"),
+    ],
+)
+def test_a_misspelt_url_is_told_with_one_that_passes(written, meant):
+    fault = restic_url.fault(written)
+    assert re.findall("`repository: (.*)`", fault) == [meant] and "s3cret" not in fault
+    assert not restic_url.fault(meant) and not validate.faults(
+        {"repository": meant, "password": "x"}, OFFSITE
+    )
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "sftp:vault:./2222/r",
+        "sftp://me@[::1]:22//r",
+        "sftp:me@corp@vault:/r",
+        "s3:s3.amazonaws.com/b",
+        "s3://rgw/b",
+    ],
+)
+def test_restics_own_spellings_pass(url):
+    assert not restic_url.fault(url)
+
+
+def test_credentials_are_any_line_and_a_urls_password_is_not_shown():
+    given = {
+        "repository": "swift:c:/",
+        "password": "drei grüne Äpfel",
+        "environment": {"OS_PROJECT_NAME": "Cloud Ops"},
+    }
+    assert validate.faults(given, OFFSITE) == []
+    faults = validate.faults(
+        given | {"repository": "s3:https://id:s3cret@rgw/b", "password": "a\nb"}, OFFSITE
+    )
+    assert len(faults) == 2 and "s3cret" not in str(faults)
+
+
+class Repository:
+    def __init__(self):
+        self.remote, self.fails, self.ran = SimpleNamespace(append_only=False, keep_days=30), "", []
+
+    def of_volume(self, _):
+        return ()
+
+    def run(self, *words):
+        self.ran.append(words[-1].removeprefix("--read-data-subset="))
+        if words[0] == self.fails:
+            raise HadbError("denied")
+        return Result(0, "", "")
+
+    def states(self, state, now):
+        self.ran.clear()
+        return [state, *upkeep.states(self, "volume", state, now, by_hand=False)]
+
+
+@pytest.fixture
+def repository(monkeypatch, tmp_path):
+    monkeypatch.setattr(restic, "CACHE", tmp_path)
+    return Repository()
+
+
+@pytest.mark.parametrize(("chore", "retried"), [("check", "1/30"), ("prune", "prune")])
+def test_a_failure_stands_until_the_same_work_passes(repository, chore, retried):
+    repository.fails = chore
+    state = repository.states(Offsite(), DAY)[-1]
+    assert repository.ran[-1] == retried
+    repository.fails = ""
+    state = repository.states(state, DAY + HOUR)[-1]
+    assert (repository.ran, of_chores(state).code) == ([], f"offsite-{chore}")
+    state = repository.states(state, DAY + 7 * HOUR)[-1]
+    assert retried in repository.ran and not of_chores(state)
+    repository.states(state, 2 * DAY)
+    assert repository.ran == ["2/30", "--keep-daily=31", "prune"]
+
+
+def test_a_prune_that_is_killed_twice_is_a_finding(repository):
+    once = repository.states(Offsite(check=Chore(DAY)), DAY)[1]
+    twice = repository.states(once, DAY)[1]
+    assert not of_chores(once) and "interrupted" in of_chores(twice).found
