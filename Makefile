@@ -6,6 +6,7 @@ SALT   ?= 3008.3
 VENV   := $(CACHE)/venv
 OLD    := $(CACHE)/venv-3006
 NOVA   := $(CACHE)/venv-nova
+OSLO   := $(CACHE)/venv-2023.1
 PY     := $(VENV)/bin/python
 LAB    := test/lab/lab
 # Makes targets in sequence, whatever becomes of each, and ends with their times and one verdict.
@@ -31,6 +32,9 @@ help: ## this list
 
 demo: machine host ## two blank nodes become a fenced database, watched live; leaves the lab running
 	test/demo --distro $(DISTRO) --salt $(SALT)
+
+cloud: setup $(NOVA)/.ready ## Keystone, Placement, Glance and Nova on the lab of `make demo`, until Ctrl-C
+	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m scenario.cloud
 
 check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 	@$(STEPS) $(CHECK)
@@ -140,7 +144,7 @@ smoke: setup
 scenario: setup ## in the lab: refusals, an interrupted build, 25 faults and a restore
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly'
 
-faults-played: setup $(NOVA)/.ready
+faults-played: setup $(NOVA)/.ready $(OSLO)/.ready
 	HADB_FAULTS=all $(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly or faults'
 
 upgrade: setup ## clusters that earlier releases built get today's formula, and their own again. DISTRO=debian12 SALT=3006.24
@@ -171,6 +175,9 @@ pairs: venv ## what many pairs cost one master, into test/results; no lab. PAIRS
 
 replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into test/results; no lab. COMMITS=n
 	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m bench.replay $(COMMITS)
+
+relay: venv host ## how soon the peer knows of a thousand new connections a second; no lab
+	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m bench.relay
 
 performance: venv ## keep the results of the last bench in test/results, and update the manual's figures
 	PYTHONPATH=_utils:test/lab:test $(PY) -m bench --document
@@ -211,6 +218,9 @@ $(OLD)/.ready: test/requirements-3006.txt
 $(NOVA)/.ready: test/requirements-nova.txt
 	test/setup-host gcc python3-dev
 	test/setup-venv $(PYTHON) $(NOVA) -r $<
+
+$(OSLO)/.ready: test/requirements-2023.1.txt
+	test/setup-venv $(PYTHON) $(OSLO) -r $<
 
 # Without timelib: it needs a compiler, and Salt uses it only to parse dates such as "tomorrow".
 PIN = uv pip compile --quiet --universal --python-version 3.10 --no-emit-package timelib --no-annotate --custom-compile-command 'make pins'

@@ -21,7 +21,7 @@ nav:
   - Set up:
       - Requirements and ports: docs/requirements.md
       - Install: docs/howto/install.md
-      - Connect Nova: docs/howto/connect-nova.md
+      - Connect OpenStack: docs/howto/connect-openstack.md
       - Test the fencing: docs/howto/test-fencing.md
       - Add SBD: docs/howto/sbd.md
       - Add a quorum device: docs/howto/quorum-device.md

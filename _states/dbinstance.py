@@ -94,7 +94,7 @@ def content_present(
     flavour
         ``mariadb`` or ``mysql``.
     presets
-        Sets of databases and accounts that hadb knows (``openstack_nova``).
+        Sets of databases and accounts that hadb knows, such as ``openstack_nova``.
     databases
         Name to ``{charset, collation}``.
     accounts

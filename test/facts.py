@@ -38,6 +38,7 @@ def system(node: str, **other: Any) -> dict[str, Any]:
         "os": ["Debian", "13"],
         "has_own_packages": False,
         "placeholders": [],
+        "uses_repository": False,
         "paths": [],
         "digests": {},
     } | other

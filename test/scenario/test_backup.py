@@ -31,9 +31,9 @@ pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
 _NOVA = ("nova", "nova_api", "nova_cell0")
 _SECONDS = 150
-_LOADING = (
-    "cd /dbmnt/mysql; until [ -e .hadb-unfinished ] && [ ! -e glance/images.frm ]; do sleep 0.05; done; cd /"
-)
+_LOADING = """d=/dbmnt/mysql
+until [ -e $d/.hadb-unfinished ] && [ ! -e $d/glance/images.frm ] && [ $d/glance/fill.frm -nt $d/.hadb-unfinished ]
+do sleep 0.05; done"""
 # What the node sends to the file server goes nowhere.
 _HANG = f"ip neighbour replace {file_server.ADDRESS} dev vec0 lladdr 02:00:00:00:00:00 nud permanent"
 
@@ -220,7 +220,7 @@ def test_a_volume_that_is_too_small_for_a_restore_costs_nova_no_write(site: Lab,
     )
     with _glance_to_restore(site, tmp_path) as writer, ThreadPoolExecutor() as pool:
         # Room for the reserve and the load, but not for the way back.
-        site.ask(home, leave.format(125))
+        site.ask(home, leave.format("$(df -m --output=size /dbmnt | tail -1) / 20 - 75"))
         refusal = site.runner("restore", "database=glance", "replace=True")["error"]
         print(refusal)
         assert "MiB are needed" in refusal and "half" not in refusal

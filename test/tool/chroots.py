@@ -67,6 +67,11 @@ def chroot(suite: str) -> Path:
         f"{server}-client",
         *BACKUP.get(server, ()),
     )
+    return with_packages(suite, packages)
+
+
+def with_packages(suite: str, packages: Sequence[str]) -> Path:
+    """Return a root directory that has some packages, built if it is not there."""
     key = hashlib.sha256(" ".join((suite, *packages)).encode()).hexdigest()[:12]
     home = Path(os.environ.get("HADB_CACHE", "/root/.cache/hadb")) / "chroots"
     home.mkdir(parents=True, exist_ok=True)

@@ -98,7 +98,7 @@ def main(order: dict[str, Any]) -> None:
     target = (
         salt[order["function"]]
         if order["kind"] == "_modules"
-        else getattr(load(f"_states/{name}.py", salt=salt, opts=opts, pillar=pillar), function)
+        else getattr(load(f"{FORMULA}/_states/{name}.py", salt=salt, opts=opts, pillar=pillar), function)
     )
     try:
         answer = {"value": target(*order["args"], **order["kwargs"])}

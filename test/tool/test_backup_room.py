@@ -59,7 +59,7 @@ def test_a_backup_with_holes_is_planned_by_its_lengths(small):
 
 @pytest.mark.parametrize("small", AFFORDED, indirect=True)
 def test_a_backup_stops_when_its_directory_fills_up(small):
-    (small.work / "run/progress").write_text(f"fallocate -l {800 - 70}M /run/site/filler")
+    (small.work / "run/progress").write_text(f"fallocate -l {800 - 90}M /run/site/filler")
     with pytest.raises(Failed, match="MiB free.*keep fewer"):
         small.backup(progress=True)
     assert list(small.share.iterdir()) == [] and "MiB free" in small.call("dbbackup.last")["error"]

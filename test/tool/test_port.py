@@ -85,8 +85,8 @@ class Site:
 
     def login(self, vip: str = VIP, **how: object) -> pymysql.Connection:
         return pymysql.connect(
-            host=vip, port=self.port, user="u", database="d", bind_address="127.0.0.1", read_timeout=60,
-            **(how or {"ssl_disabled": True}),
+            host=vip, port=self.port, user="u", database="d", read_timeout=60,
+            bind_address="::1" if ":" in vip else "127.0.0.1", **(how or {"ssl_disabled": True}),
         )  # fmt: skip
 
     @property
@@ -311,6 +311,52 @@ def test_a_vip_that_leaves_lets_a_transaction_end_and_spares_the_other_vip(site:
     assert site.warnings() == ""
 
 
+@pytest.mark.parametrize("first", ["BEGIN", "INSERT INTO t VALUES (1)"])
+def test_a_select_1_inside_a_transaction_costs_it_no_time(site: Site, first: str) -> None:
+    site.serve()
+    idle, busy = site.login(), site.login()
+    # Makes the idle one old enough to be closed at once, which shows that the drain has begun.
+    busy.query("INSERT INTO t VALUES (SLEEP(0.6))")
+    with ThreadPoolExecutor() as pool:
+        stop = pool.submit(site.address, "stop")
+        assert idle._sock.recv(1) == b""
+        for statement in (
+            "COMMIT",
+            "DO SLEEP(0.3)",
+            first,
+            *["SELECT 1"] * 9,
+            "INSERT INTO t VALUES (7 + SLEEP(1.2))",
+        ):
+            busy.query(statement)
+        busy.commit()
+        stop.result()
+    assert site.db.node.sql("SELECT MAX(n) FROM d.t") == "7"
+
+
+def test_of_many_sessions_the_idle_ones_go_first_and_a_transaction_stays(site: Site) -> None:
+    site.configure(max_connections=200)
+    site.serve()
+    busy, *idle = (site.login() for _ in range(150))
+    busy.query("INSERT INTO t VALUES (1)")
+    site.db.node.sql("DO SLEEP(0.6)")
+    with ThreadPoolExecutor() as pool:
+        stop = pool.submit(site.address, "stop")
+        assert {one._sock.recv(1) for one in idle} == {b""}
+        busy.commit()
+        stop.result()
+
+
+def test_every_port_of_the_running_server_is_drained_whatever_the_option_file_says(site: Site) -> None:
+    site.configure(extra_port=site.port + 1)
+    site.serve()
+    sessions = [site.login()]
+    site.port += 1
+    sessions.append(site.login())
+    site.configure(port=site.port + 1, extra_port=0)
+    site.address("stop")
+    assert [one._sock.recv(1) for one in sessions] == [b"", b""]
+
+
 def test_a_transaction_that_does_not_end_and_a_server_that_hangs_hold_up_no_stop(site: Site) -> None:
     server = site.serve()
     for hangs in (False, True):
@@ -324,20 +370,25 @@ def test_a_transaction_that_does_not_end_and_a_server_that_hangs_hold_up_no_stop
     assert site.warnings() == ""
 
 
-@pytest.mark.parametrize("how", ["plain", "tls", "bound to the vip"])
+@pytest.mark.parametrize("how", ["plain", "tls", "bound to the vip", "select", "select by IPv6"])
 def test_busy_pools_lose_no_transaction_in_a_restart(site: Site, how: str) -> None:
-    """Each client does as SQLAlchemy's pool: a ping, one new connection where that fails, then a transaction."""
+    """Each client does as SQLAlchemy's pool: a check, one new connection where that fails, then a transaction."""
     if how == "bound to the vip":
         site.configure(bind_address=VIP)
     site.serve()
-    settings = {"ssl": {"check_hostname": False}} if how == "tls" else {}
+    settings = {"tls": {"ssl": {"check_hostname": False}}, "select by IPv6": {"vip": VIP6}}.get(how, {})
+    if "vip" in settings:
+        site.address("start", VIP6)
     is_over, done = threading.Event(), [0] * 8
 
     def work(number: int) -> None:
         connection = site.login(**settings)
         while not is_over.is_set():
             try:
-                connection.ping(reconnect=False)
+                if how.startswith("select"):
+                    connection.query("SELECT 1")
+                else:
+                    connection.ping(reconnect=False)
             except pymysql.OperationalError:
                 connection = site.login(**settings)
             connection.query("INSERT INTO t VALUES (1)")

@@ -1,39 +1,24 @@
-"""Tickle ACKs and questions to neighbours between real kernels' network stacks, over IPv4 and IPv6."""
+"""Tickle ACKs, the relay and questions to neighbours between real kernels' network stacks, over IPv4 and IPv6."""
 
 from __future__ import annotations
 
-import ctypes
 import os
 import select
 import socket
 import subprocess
+import threading
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import relay_pair
+from relay_pair import Host
 from scenario.wait import until
 
 from hadb_core.monitor import clients, netlink, packets, vips
+from hadb_core.monitor.relay import Relay
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
-_NEW_NETWORK = 0x40000000
 _MAC = "02:00:00:00:00:50"
-
-
-class Host:
-    """A thread with a network namespace of its own, which ends with it."""
-
-    def __init__(self) -> None:
-        self.thread = ThreadPoolExecutor(1)
-        assert self.does(ctypes.CDLL(None).unshare, _NEW_NETWORK) == 0
-        self.id = self.thread._threads.copy().pop().native_id
-
-    def does(self, function, *arguments):
-        return self.thread.submit(function, *arguments).result(60)
-
-    def ip(self, *lines: str) -> None:
-        for line in lines:
-            self.does(subprocess.check_call, ["ip", *line.split()])
 
 
 @pytest.fixture
@@ -63,7 +48,7 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
     # One socket for both protocols, as with bind_address '*'.
     listener = old.does(lambda: socket.create_server(("", 3306), family=socket.AF_INET6, dualstack_ipv6=True))
     with listener, client.does(socket.create_connection, (vip, 3306)) as waiting, listener.accept()[0]:
-        (known,) = clients.unpacked(clients.packed(old.does(list, netlink.connections(3306))))
+        (known,) = clients.unpacked(clients.packed(old.does(list, netlink.connections())))
         assert (known.vip, known.client) == (vip, address)
         assert vip in old.does(netlink.addresses, "eth0") and old.does(netlink.addresses, "eth1") == []
         old.ip(f"link set eth0 netns {new.id}")
@@ -97,3 +82,28 @@ def test_the_peers_connection_to_a_vip_never_reaches_the_server_and_a_failure_ha
         assert select.select([listener], [], [], 0.5)[0] == []
         active.ip("route add blackhole 192.0.2.12/32")
         assert passive.does(vips.connect, "192.0.2.50", 3306) == "no answer"
+
+
+@pytest.mark.parametrize(("vip", "cut"), list(zip(relay_pair.VIPS, ("hb1", "hb2"), strict=True)))
+def test_the_peer_hears_of_connections_to_a_vip_over_either_link_and_behind_a_firewall(
+    hosts, vip, cut
+) -> None:
+    client, active, passive = hosts
+    relay_pair.wire(*hosts)
+    rules = "type filter hook input priority 0; policy drop; ct state established accept; meta l4proto icmpv6 accept;"
+    passive.does(subprocess.check_call, ["nft", f"table inet site {{ chain input {{ {rules} }}; }}"])
+    active.ip(f"link set {cut} down")
+    peer, heard = relay_pair.started(passive, 2, 1), set()
+    active.does(
+        threading.Thread(target=Relay(relay_pair.VIPS, relay_pair.links(1, 2)).run, daemon=True).start
+    )
+    until(lambda: peer.heard_at > 0, 30, "the relays do not meet")
+    with active.does(lambda: socket.create_server(("", 3307), family=socket.AF_INET6, dualstack_ipv6=True)):
+        made = [
+            client.does(socket.create_connection, (address, 3307)) for address in ("192.0.2.11", *[vip] * 100)
+        ]
+        wanted = {packets.Connection(vip, 3307, *one.getsockname()[:2]) for one in made[1:]}
+        until(
+            lambda: heard.update(peer.take()) or heard >= wanted, 30, lambda: f"it has heard of {len(heard)}"
+        )
+    assert heard == wanted

@@ -30,6 +30,10 @@ RECORDS = "offsite-"
 _INCOMPLETE = 3  # restic's exit code: a snapshot was saved, without some files
 
 
+class _Incomplete(HadbError):
+    """A snapshot may lack files."""
+
+
 def last(directory: Path, filesystem: str) -> Offsite:
     """Return how the copies of a volume's backups have gone."""
     with contextlib.suppress(FileNotFoundError, ValueError, KeyError):
@@ -49,11 +53,15 @@ def send(repository: Repository, able: recovery.Recovery, *, by_hand: bool = Fal
     turn.take(Path(LOCK), within=0)
     began, state = time.time(), last(directory, filesystem)
     try:
-        repository.snapshots(create=True)
+        repository.create()
         # Only the locks of processes that have ended. If that fails and a lock matters, the snapshot says so.
         with contextlib.suppress(HadbError):
             repository.run("unlock")
-        saved = _snapshot(repository, able)
+        try:
+            saved = _snapshot(repository, able)
+        except _Incomplete:
+            # restic reports the same for files that it has stored again after a repair (archiver.go).
+            saved = _snapshot(repository, able)
     except (HadbError, OSError) as error:
         _record(directory, filesystem, state._replace(failure=reason(error)))
         raise
@@ -112,7 +120,7 @@ def _snapshot(repository: Repository, able: recovery.Recovery) -> str:
     if done.code or not all((directory / name).exists() for name in backups):
         if not repository.remote.append_only:
             repository.run("forget", saved)
-        raise HadbError(f"the snapshot lacks files: {restic.said(done.err) or 'a backup has expired'}")
+        raise _Incomplete(f"the snapshot lacks files: {restic.said(done.err) or 'a backup has expired'}")
     return saved
 
 

@@ -25,7 +25,7 @@ _SECRETS = "/run/hadb"
 _SFTP = re.compile(r"sftp:(?://(?P<at>[^/]+?)(?::(?P<port>\d+))?/|(?P<short>[^:]+):).*")
 _STACK_FRAME = re.compile(r"^.*\n\t\S+\.(go|s):\d+.*$|^goroutine .*", re.MULTILINE)
 _SSH = "ssh -o BatchMode=yes -o ConnectTimeout=30 -o ServerAliveInterval=30"
-# restic says this of a repository that it cannot reach too; `init` then fails with the reason.
+# restic says this of a repository that it cannot reach too; `init` has the reason.
 _NO_REPOSITORY = "Is there a repository at the following location?"
 
 
@@ -87,19 +87,25 @@ class Repository:
         """Return the options that mark, or select, the snapshots of one volume of the cluster."""
         return f"--host={self.cluster}", f"--tag={TAG},{VOLUME}{filesystem}"
 
-    def snapshots(self, *, create: bool = False) -> list[Snapshot]:
-        """Return the cluster's snapshots, the oldest first; ``create``: initialise a repository that is not there."""
+    def create(self) -> None:
+        """Initialise it unless it is there, and see that it opens."""
+        why_not = restic_url.fault(self.remote.repository)
+        # Before any look: restic 0.18 asks for a missing bucket for 15 minutes. It never initialises twice.
+        if not why_not:
+            try:
+                self.run("init")
+            except HadbError as error:
+                why_not = str(error)
         try:
-            listed = self.run(
-                "snapshots", "--json", "--no-lock", f"--host={self.cluster}", f"--tag={TAG}"
-            ).out
+            self.snapshots()
         except HadbError as error:
-            if not create or _NO_REPOSITORY not in str(error):
-                raise
-            if fault := restic_url.fault(self.remote.repository):
-                raise HadbError(fault) from None
-            self.run("init")
-            return []
+            if why_not and _NO_REPOSITORY in str(error):
+                raise HadbError(why_not) from None
+            raise
+
+    def snapshots(self) -> list[Snapshot]:
+        """Return the cluster's snapshots, the oldest first."""
+        listed = self.run("snapshots", "--json", "--no-lock", f"--host={self.cluster}", f"--tag={TAG}").out
         found = (
             Snapshot(one["short_id"], _moment(one["time"]), tag.removeprefix(VOLUME))
             for one in json.loads(listed) or ()
@@ -134,8 +140,9 @@ def said(errors: str) -> str:
     """Return restic's first and last complaints, in one line; newer ones answer ``--json`` in JSON."""
     lines = []
     for line in filter(str.strip, _STACK_FRAME.sub("", errors).splitlines()):
-        with contextlib.suppress(ValueError, TypeError, KeyError):
-            line = json.loads(line)["message"]  # noqa: PLW2901
+        with contextlib.suppress(ValueError, AttributeError, KeyError):
+            error = json.loads(line)
+            line = error.get("message") or error["error"].get("message") or error["item"]  # noqa: PLW2901
         lines.append(line)
     return " ".join(" ".join([*lines[:1], *lines[1:][-3:]]).split())
 

@@ -47,8 +47,8 @@ class Node:
         Addresses of the nodes and their BMCs, which say nothing about clients.
     witnesses
         By VIP: the hosts that the pillar names.
-    links
-        The interface of each heartbeat link.
+    links, relay
+        The interface of each heartbeat link; its two addresses, this node's first, and the relay's port.
     multipath
         Whether hadb manages multipath.
     sbd, timers
@@ -70,6 +70,7 @@ class Node:
     backup: dict[str, Any] = field(default_factory=dict)
     witnesses: dict[str, list[str]] = field(default_factory=dict)
     links: list[str] = field(default_factory=list)
+    relay: list[list[str | int]] = field(default_factory=list)
     filesystem: str = "ext4"
     multipath: bool = True
     sbd: dict[str, Any] = field(default_factory=dict)

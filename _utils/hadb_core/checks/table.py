@@ -120,6 +120,7 @@ CHECKS = (
     Check("path-lost", WARNING, BOTH, 30, storage.paths),
     Check("no-multipath", WARNING, BOTH, 30, storage.paths),
     Check("link-down", WARNING, PASSIVE, 30, heartbeat.links),
+    Check("relay-silent", WARNING, BOTH, By.PROBES),
     Check("bond-cable-lost", WARNING, BOTH, 30, network.bonds),
     Check("corosync-restart-due", WARNING, BOTH, 30, heartbeat.configuration),
     Check("cib-unsaved", WARNING, BOTH, 600, pacemaker.saved_cib),

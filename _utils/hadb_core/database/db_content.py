@@ -14,13 +14,18 @@ from hadb_core.database import db_password, db_sql
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.plan import Plan, Step
 
-# Nova's installation guide, controller-install: three databases, one account for all of them.
+# Each service's install guide: its databases, and an account of its name with all privileges on them.
+_SERVICES = {
+    "nova": ("nova_api", "nova", "nova_cell0"),
+    "placement": ("placement",),
+    "keystone": ("keystone",),
+    "glance": ("glance",),
+    "neutron": ("neutron",),
+    "cinder": ("cinder",),
+}
 PRESETS: Mapping[str, Mapping[str, Any]] = {
-    "openstack_nova": {
-        "databases": ("nova_api", "nova", "nova_cell0"),
-        "account": "nova",
-        "hosts": ("%", "localhost"),
-    },
+    f"openstack_{service}": {"databases": databases, "account": service, "hosts": ("%", "localhost")}
+    for service, databases in _SERVICES.items()
 }
 ACCOUNTS = "hadb:database:accounts"
 KEYS = ("hosts", "grants", "tls", "plugin")

@@ -1,6 +1,7 @@
 """Resetting the connections that a lost node has left. A client that waits for an answer would never notice.
 
-The active node keeps a list of them on the volume. While that takes no writes, it hands the list to its peer.
+The active node keeps a list of them on the volume. Its peer hears of the younger ones by the relay.
+Whichever port they use, they are lost with the VIP.
 """
 
 from __future__ import annotations
@@ -23,11 +24,13 @@ from hadb_core.findings import Finding, finding
 from hadb_core.monitor import netlink, packets
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
+from hadb_core.monitor.relay import Relay
 from hadb_core.notices import TOLD
 from hadb_core.port import instance
-from hadb_core.process import directly
 
-_NAME = "hadb-clients"
+# A private attribute: this monitor has a relay, which that of release 1.1 has not.
+ATTRIBUTE = "hadb-relay"
+_UNHEARD = 25  # s
 _IDLE_INTERVAL = 0.25  # s between two looks for a server
 _INTERVAL = 1.0  # s between two looks at its connections
 _WRITE_INTERVAL = 2  # s between two writes that only show that the volume takes them
@@ -40,12 +43,34 @@ class Clients:
     """Two threads: :meth:`run` never writes to the volume, :meth:`save` may hang with it."""
 
     def __init__(self, node: Node) -> None:
-        self._node, self._file = node, Path(node.mount_point, f".{_NAME}")
+        self._node, self._file = node, Path(node.mount_point, ".hadb-clients")
         self._vips = {str(ipaddress.ip_address(address)) for address, _ in node.vips.values()}
-        self._known: frozenset[Connection] | None = None
+        self.relay = Relay(self._vips, node.relay)
+        # When the kernel was asked, and what is to be on the volume.
+        self._known: tuple[float, frozenset[Connection]] | None = None
         self._saved: frozenset[Connection] = frozenset()
         self._changed = threading.Event()
         self._written_at = node.now
+        self._next_look, self._silent_looks = node.now + _UNHEARD, 0
+
+    def unheard_peer(self) -> Finding | None:
+        """Return that the peer has had a relay at two looks in a row, and nothing comes from it."""
+        node = self._node
+        if time.monotonic() - self.relay.heard_at < _UNHEARD or not node.relay:
+            self._silent_looks = 0
+        elif node.now >= self._next_look:
+            self._next_look = node.now + _UNHEARD
+            with contextlib.suppress(HadbError):
+                self._silent_looks = (
+                    self._silent_looks + 1 if attributes.asked(node.run_all, ATTRIBUTE, node.other) else 0
+                )
+        if self._silent_looks < 2:
+            return None
+        return finding(
+            "relay-silent",
+            f"{node.name} does not hear of new connections to {node.other}, so their clients may hang after a failover",
+            f"allow UDP port {node.relay[0][-1]} on the heartbeat links, both ways",
+        )
 
     def findings(self) -> list[Finding]:
         """Return that a write to the volume does not end."""
@@ -58,11 +83,9 @@ class Clients:
     def run(self) -> None:
         """Follow each server that runs on this node."""
         while True:
-            if _clients_wait(self._node):
-                self._hand_over_waiting()
-            elif server := self._node.server():
+            if (server := self._node.server()) and not _clients_wait(self._node):
                 self._follow(server)
-            self._known = None
+            self._known, self.relay.saved_at = None, 0
             time.sleep(_IDLE_INTERVAL)
 
     def save(self) -> None:
@@ -71,8 +94,9 @@ class Clients:
             self._changed.wait(_WRITE_INTERVAL)
             self._changed.clear()
             with contextlib.suppress(OSError):
-                if (known := self._known) is not None and self._node.is_mounted():
-                    self._write(known)
+                if (known := self._known) and self._node.is_mounted():
+                    self._write(known[1])
+                    self.relay.saved_at = known[0]
             self._written_at = self._node.now
 
     def _write(self, known: frozenset[Connection]) -> None:
@@ -85,47 +109,28 @@ class Clients:
     def _follow(self, server: int) -> None:
         left = self._left_behind()
         began, rounds = time.monotonic(), list(_ROUNDS)
-        unsaved: frozenset[Connection] = frozenset()
-        handed = unsaved
         while server == self._node.server() and not _clients_wait(self._node):
-            live = self._ours(netlink.connections(self._node.database["port"]))
+            asked_at, live = time.monotonic(), self._ours(netlink.connections())
             if rounds and time.monotonic() >= began + rounds[0]:
                 rounds.pop(0)
                 for connection in left - live:
                     with contextlib.suppress(OSError):
                         packets.tickle(connection, len(rounds) % 2 << 31)
             # Those of the node before stay listed for that time: this one may be lost too.
-            self._known = live | left if rounds else live
-            if self._known != self._saved:
+            self._known = asked_at, live | left if rounds else live
+            if self._known[1] != self._saved:
                 self._changed.set()
-            overdue, unsaved = unsaved - self._saved, live - self._saved
-            if overdue - handed and attributes.publish(directly, _NAME, packed(unsaved), self._node.other):
-                handed = unsaved
             next_round = began + rounds[0] - time.monotonic() if rounds else _INTERVAL
             time.sleep(min(_INTERVAL, max(_IDLE_INTERVAL, next_round)))
 
-    def _hand_over_waiting(self) -> None:
-        """Tell the peer who waits here for a server: should this node be lost, they would wait for ever."""
-        handed: frozenset[Connection] = frozenset()
-        while _clients_wait(self._node):
-            waiting = self._ours(netlink.connections(self._node.database["port"]))
-            if waiting - handed and attributes.publish(directly, _NAME, packed(waiting), self._node.other):
-                handed = waiting
-                time.sleep(_IDLE_INTERVAL)
-            time.sleep(_IDLE_INTERVAL)
-
     def _left_behind(self) -> frozenset[Connection]:
-        """Return the connections of the server before, from the volume and from the peer's last hand-over."""
-        handed: frozenset[Connection] = frozenset()
-        with contextlib.suppress(HadbError):
-            handed = unpacked(attributes.asked(directly, _NAME))
+        """Return the connections of the server before, from the volume and from the peer."""
         with contextlib.suppress(OSError):
             self._saved = unpacked(untrusted.text(self._file, _LARGEST_LIST))
-        return self._ours(handed | self._saved)
+        return self._ours(self._saved | self.relay.take())
 
     def _ours(self, some: Iterable[Connection]) -> frozenset[Connection]:
-        port = self._node.database["port"]
-        return frozenset(one for one in some if one.vip in self._vips and one.port == port)
+        return frozenset(one for one in some if one.vip in self._vips)
 
 
 def _clients_wait(node: Node) -> bool:
@@ -134,7 +139,7 @@ def _clients_wait(node: Node) -> bool:
 
 
 def packed(some: Collection[Connection]) -> str:
-    """Return connections as a word; thousands of them fit into an attribute."""
+    """Return connections as the list on the volume has them."""
     return base64.b64encode(zlib.compress(json.dumps(sorted(some)).encode())).decode()
 
 
@@ -148,7 +153,9 @@ def unpacked(word: str) -> frozenset[Connection]:
 
 
 def _checked(one: Connection) -> Connection:
-    if [type(part) for part in one] != [str, int, str, int] or not 0 <= one.client_port < 1 << 16:
+    if [type(part) for part in one] != [str, int, str, int] or not all(
+        0 <= port < 1 << 16 for port in (one.port, one.client_port)
+    ):
         raise ValueError(one)
     if ipaddress.ip_address(one.vip).version != ipaddress.ip_address(one.client).version:
         raise ValueError(one)

@@ -43,15 +43,13 @@ def addresses(nic: str) -> list[str]:
     return found
 
 
-def connections(port: int) -> Iterator[Connection]:
-    """Yield the TCP connections to a local port, also those that are being closed."""
+def connections() -> Iterator[Connection]:
+    """Yield the TCP connections of this node, also those that are being closed."""
     for family in (socket.AF_INET, socket.AF_INET6):
         request = _DIAG_REQUEST.pack(family, socket.IPPROTO_TCP, _WITH_A_CLIENT)
         # A kernel without IPv6 knows no such family.
         with contextlib.suppress(FileNotFoundError):
-            for message in _dump(
-                _NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, request + _SOCKET_ID.pack(port, 0, b"", b"")
-            ):
+            for message in _dump(_NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, request + bytes(_SOCKET_ID.size)):
                 own_port, client_port, own, client = _SOCKET_ID.unpack_from(message, _SOCKET_ID_OFFSET)
                 yield Connection(_text(family, own), own_port, _text(family, client), client_port)
 

@@ -12,8 +12,7 @@ from hadb_core.checks import listing, table
 from hadb_core.effects import attributes, daemon
 from hadb_core.errors import HadbError
 from hadb_core.findings import DOWN, ERROR, Finding
-from hadb_core.monitor import fencing, judge, network, node, reach
-from hadb_core.monitor.clients import Clients
+from hadb_core.monitor import clients, fencing, judge, network, node, reach
 from hadb_core.monitor.disks import Disks
 from hadb_core.monitor.fail_counts import FailCounts
 from hadb_core.monitor.peer import PeerReader
@@ -40,7 +39,7 @@ class Monitor:
         self._link = judge.Link()
         self._disks = Disks(here)
         self._segments = network.segments(here)
-        self._clients = Clients(here)
+        self._clients = clients.Clients(here)
         self._server = Server(here)
         self._checks = Schedule(here)
         self._vips = VipProbe(here)
@@ -57,6 +56,7 @@ class Monitor:
             *(segment.run for segment in self._segments),
             self._clients.run,
             self._clients.save,
+            self._clients.relay.run,
             self._server.run,
             self._vips.run,
             self._fence_test.run,
@@ -84,6 +84,7 @@ class Monitor:
                 notices.FITNESS: notices.written(*unfit) if unfit else notices.FIT,
                 reach.ATTRIBUTE: str(self._reach(any(one.code == "storage-stalled" for one in unfit))),
                 fencing.ATTRIBUTE: fencing.PROVEN if self._fence_test.is_proven else "",
+                clients.ATTRIBUTE: "on",
                 notices.FILES: here.notes.file_digests,
                 notices.HEALTH: health,
                 notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",
@@ -102,6 +103,7 @@ class Monitor:
             *(segment.finding() for segment in segments),
             *(conflict for segment in segments for conflict in segment.conflicts()),
             *(self._server.findings() if has_volume else [self._vips.finding()]),
+            self._clients.unheard_peer(),
             *self._checks.tick(has_volume),
         ]
         is_measured = self._peer.is_measured and self._checks.is_measured

@@ -35,9 +35,9 @@ _HOST = re.compile(r"[0-9%_.]+(/[0-9.]+)?|[0-9a-fA-F:%_.]*:[0-9a-fA-F:%_.]*|loca
 def faults(database: Mapping[str, Any]) -> Iterator[str]:
     """Yield what is wrong with ``hadb:database:accounts`` of a document whose keys and types are right."""
     accounts, path = database["accounts"], "hadb:database:accounts"
-    presets = [db_content.PRESETS[name] for name in database["presets"]]
-    for name in sorted({preset["account"] for preset in presets} - set(accounts)):
-        needed = f"is missing; hadb:database:presets has {database['presets'][0]}, which needs it"
+    presets = {db_content.PRESETS[name]["account"]: name for name in database["presets"]}
+    for name in sorted(presets.keys() - set(accounts)):
+        needed = f"is missing; hadb:database:presets has {presets[name]}, which needs it"
         yield f"{path}:{name}: {needed}; write `{name}: {{password: '...'}}`"
     if "root" in accounts:
         yield f"{path}:root: root is managed by hadb and can log in at the local socket only; remove it"

@@ -23,7 +23,7 @@ _AGENTS = {"xvm": "fence-virt"} | dict.fromkeys(
 )
 _LONGEST = 1500  # s, as in the schema
 # Since MariaDB 11.6 an update fails with error 1020 where another client has changed the row since it was read.
-_FOR_NOVA = {"loose-innodb-snapshot-isolation": "OFF"}
+_FOR_OPENSTACK = {"loose-innodb-snapshot-isolation": "OFF"}
 _OFFSITE = {"every": 900, "keep_days": 30}
 # MariaDB would take it for a database.
 _IN_THE_ROOT = {"loose-ignore-db-dirs": "lost+found"}
@@ -72,10 +72,12 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
             **_mapping(given, "storage", "filesystem"),
         }.get("mount_point")
         presets = chosen.get("presets")
-        is_for_nova = isinstance(presets, list) and "openstack_nova" in presets
+        is_for_openstack = isinstance(presets, list) and any(
+            str(one).startswith("openstack_") for one in presets
+        )
         own = {
             **database["settings"],
-            **(_FOR_NOVA if is_for_nova and chosen.get("flavour") == "mariadb" else {}),
+            **(_FOR_OPENSTACK if is_for_openstack and chosen.get("flavour") == "mariadb" else {}),
             **(db_tls.SETTINGS if "tls" in chosen else {}),
             **(_IN_THE_ROOT if chosen.get("datadir") == mount_point else {}),
         }

@@ -180,9 +180,11 @@ def _database(seen: Seen) -> Iterator[str]:
     yield "      loose-character-set-collations: utf8mb3=utf8mb3_general_ci  # one collation for all tables"
     if memory >= _SMALL:
         yield f"      innodb_buffer_pool_size: {memory // 2 // _GIB}G  # half of the memory"
+    yield "    presets: [openstack_nova, openstack_placement]  # more: docs/howto/connect-openstack.md"
     yield "    accounts:"
-    yield "      nova:"
-    yield "        password: # TODO"
+    for account in ("nova", "placement"):
+        yield f"      {account}:"
+        yield "        password: # TODO"
 
 
 def _user(seen: Seen) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hadb_core.database.db_content import PRESETS
 from hadb_core.pillar.schema_kinds import (
     Schema,
     address,
@@ -150,7 +151,9 @@ DATABASE = record(
             },
         },
         "tls": TLS,
-        "presets": listing("Ready-made databases and accounts.", choice("Preset.", "openstack_nova")),
+        "presets": listing(
+            f"Ready-made databases and accounts: {', '.join(PRESETS)}.", choice("Preset.", *PRESETS)
+        ),
         "databases": {
             "type": "object",
             "description": "Further databases.",
@@ -165,7 +168,7 @@ DATABASE = record(
                 },
             ),
         },
-        "accounts": mapping("Accounts; `nova` is needed by the preset openstack_nova.", ACCOUNT)
+        "accounts": mapping("Accounts; each preset needs that of its service, such as `nova`.", ACCOUNT)
         | {"example": {"nova": {"password": "..."}}},
     },
     ("accounts",),

@@ -42,6 +42,7 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
         "vips": {name: [vip["address"], nics[vip["interface"]]] for name, vip in vips.items()},
         "witnesses": {name: vip.get("witnesses", []) for name, vip in vips.items()},
         "links": [heartbeat["bond"]["name"]] if heartbeat["mode"] == "bond" else heartbeat["interfaces"],
+        "relay": _of_relay(document, node),
         "ours": sorted(address for one in document["nodes"].values() for address in _addresses(one)),
         "sbd": _of_sbd(document),
         "timers": {
@@ -53,6 +54,13 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
 
 def _addresses(node: Mapping[str, Any]) -> list[str]:
     return [node["address"], *node["links"], *([node["bmc"]["address"]] if "bmc" in node else [])]
+
+
+def _of_relay(document: Mapping[str, Any], node: str) -> list[list[str | int]]:
+    """Return the links, with the port below Corosync's: firewalls that were set up for Corosync 1 or 2 allow it."""
+    (peer,) = (one for name, one in document["nodes"].items() if name != node)
+    pairs = zip(document["nodes"][node]["links"], peer["links"], strict=True)
+    return [[own, other, document["corosync"]["port"] - 1] for own, other in pairs]
 
 
 def _of_sbd(document: Mapping[str, Any]) -> dict[str, Any]:

@@ -5,18 +5,19 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import itertools
+import math
 import os
 import resource
 import signal
 import socket
-import struct
 import time
 from collections.abc import Collection, Iterator, Sequence
 
 from hadb_core.effects.db_session import DbSession
 from hadb_core.errors import HadbError
-from hadb_core.port import instance, sockets
+from hadb_core.port import bpf, instance, sockets, tap
 from hadb_core.port.instance import Instance
+from hadb_core.port.session import OK_PACKETS, Session
 
 LONGEST = 2.0
 """Seconds. A client whose SYNs are dropped sends the last one after 7; by then the VIP has to have moved."""
@@ -27,30 +28,36 @@ _BETWEEN_READS = 0.11  # s
 _BUSY = """SELECT SUBSTRING_INDEX(HOST, ':', -1) FROM information_schema.PROCESSLIST
  WHERE COMMAND <> 'Sleep' AND COMMAND NOT LIKE 'Binlog Dump%'
  OR ID IN (SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX)"""
-# Of struct tcp_info: the state, and milliseconds since data was last sent and received.
-_TCP_INFO, _ESTABLISHED = struct.Struct("B43xI4xI"), 1
+_MANY = 100  # sessions; to close more would lengthen the pause
+# Seconds: a fifth of the action's timeout, which ocf:hadb:address allows for it.
+_LONGEST_THINNING = int(os.environ.get("OCF_RESKEY_CRM_meta_timeout", "60000")) / 5000  # noqa: SIM112
+_MOST_LOST = 1.5  # s that a transaction gets back at most; a server that hangs is awaited so much longer
+_FIRST_RETRANSMISSION = 0.25  # s after a client's packet; each further one takes twice as long
 
-_LOAD_BYTE, _LOAD_LENGTH, _LOAD_WORD_AT_X, _AND, _SHIFT_RIGHT = 0x30, 0x80, 0x48, 0x54, 0x74
-_TO_X, _SUBTRACT_X, _IF_EQUAL, _RETURN = 0x07, 0x1C, 0x15, 0x06
-_DROP, _PASS = (_RETURN, 0, 0, 0), (_RETURN, 0, 0, 0xFFFFFFFF)
-# A pool pings a connection before it uses it, and takes another one where that fails. So a connection that gets no
-# ping through can be closed without failing a request. A ping is known by its length, also inside TLS.
-_NO_PINGS = (
-    (_LOAD_BYTE, 0, 0, 12),
-    (_AND, 0, 0, 0xF0),
-    (_SHIFT_RIGHT, 0, 0, 2),
-    (_TO_X, 0, 0, 0),  # the length of the TCP header
-    (_LOAD_LENGTH, 0, 0, 0),
-    (_SUBTRACT_X, 0, 0, 0),  # and that of the payload
-    (_IF_EQUAL, 0, 2, 5),
-    (_LOAD_WORD_AT_X, 0, 0, 0),
-    (_IF_EQUAL, 3, 4, 0x0100),  # a command of one byte
-    (_IF_EQUAL, 0, 3, 27),
-    (_LOAD_WORD_AT_X, 0, 0, 0),
-    (_IF_EQUAL, 0, 1, 0x1703),  # the same in a record of TLS 1.3
-    _DROP,
-    _PASS,
-)
+
+class _Sessions:
+    """The listeners of a process, on whichever ports, and its open sessions at some VIPs by their ends."""
+
+    def __init__(self, pid: int, vips: Collection[str]) -> None:
+        self.listeners: list[socket.socket] = []
+        self.open: dict[object, Session] = {}
+        self._pid, self._vips = pid, vips
+        self._known: set[str] = set()
+        self.find_new()
+
+    def find_new(self) -> None:
+        for name, one in sockets.copies(self._pid, self._known):
+            if sockets.listens(one):
+                self.listeners.append(one)
+            elif sockets.endpoint(one)[0] in self._vips:
+                with contextlib.suppress(OSError):
+                    session = Session(one)
+                    self.open[session.ends] = session
+            self._known.add(name)
+
+    def close(self, session: Session) -> None:
+        session.close()
+        del self.open[session.ends]
 
 
 @contextlib.contextmanager
@@ -64,18 +71,60 @@ def drained(ours: Instance, vips: Sequence[str], *, leaving: bool) -> Iterator[N
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     vips = [sockets.canonical(vip) for vip in vips]
-    listeners = sockets.shared(instance.server() or instance.holder(), [ours.port], listening=True)
+    with _together():
+        sessions = _Sessions(instance.server() or instance.holder(), vips)
+        if leaving and len(sessions.open) > _MANY and ours.is_served():
+            with contextlib.suppress(HadbError, OSError), _within(_LONGEST_THINNING):
+                _close_idle(sessions, DbSession(ours.socket))
     with contextlib.ExitStack() as gates:
-        for listener, vip in itertools.product(listeners, vips):
+        for listener, vip in itertools.product(sessions.listeners, vips):
             if _is_reached_by(listener, vip):
-                gates.enter_context(_gate(listener, vip, ours.port))
+                gates.enter_context(_gate(listener, vip))
         if ours.is_served():
-            _close_between_transactions(ours, vips, listeners)
-        for session in _sessions(ours, vips):
-            _close(session)
+            with contextlib.suppress(HadbError, OSError), _within(LONGEST + _MOST_LOST):
+                answers = gates.enter_context(tap.opened(tap.BOTH_WAYS, OK_PACKETS))
+                _close_between_transactions(sessions, DbSession(ours.socket), answers)
+        sessions.find_new()
+        for session in sessions.open.values():
+            session.close()
         if leaving:
-            sockets.reset_waiting(listeners)
+            sockets.reset_waiting(sessions.listeners)
         yield
+
+
+@contextlib.contextmanager
+def _together() -> Iterator[None]:
+    """End the context when the drains of the other VIPs have ended theirs, so that no pause begins early."""
+    with open(f"{instance.STATE}/port.preparing", "wb") as drains:
+        fcntl.flock(drains, fcntl.LOCK_SH)
+        yield
+        with _within(_LONGEST_THINNING):
+            fcntl.flock(drains, fcntl.LOCK_EX)
+
+
+def _close_idle(sessions: _Sessions, server: DbSession) -> None:
+    """Close the idle sessions while clients still work, and wait until the server is done with them."""
+    asked_at, busy = _busy_ports(server)
+    staying = _connected(server)
+    for session in list(sessions.open.values()):
+        if str(session.client_port) not in busy and _is_quiet(session.quiet_for(), asked_at):
+            sessions.close(session)
+            staying -= 1
+    before = math.inf
+    # Clients may open new ones meanwhile.
+    while (left := _connected(server)) > staying + _MANY or left < before:
+        before = left
+        time.sleep(_BETWEEN_READS)
+    server.close()
+
+
+def _connected(server: DbSession) -> int:
+    return int(server.rows("SHOW GLOBAL STATUS LIKE 'Threads_connected'")[0][1])
+
+
+def _is_quiet(quiet_for: float, asked_at: float) -> bool:
+    # What the server has said holds only for a session that has been quiet since.
+    return quiet_for >= max(_QUIET, time.monotonic() - asked_at)
 
 
 def _is_reached_by(listener: socket.socket, vip: str) -> bool:
@@ -85,7 +134,7 @@ def _is_reached_by(listener: socket.socket, vip: str) -> bool:
     return address in (vip, "::" if ":" in vip else "0.0.0.0")
 
 
-def _gate(listener: socket.socket, vip: str, port: int) -> socket.socket:
+def _gate(listener: socket.socket, vip: str) -> socket.socket:
     """Return a listener for the VIP alone, which the kernel prefers, and which drops everything.
 
     Unlike a firewall's rule it needs no kernel option, and cannot outlive this process.
@@ -95,30 +144,38 @@ def _gate(listener: socket.socket, vip: str, port: int) -> socket.socket:
     for one in (listener, gate):
         one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
     os.fchown(gate.fileno(), os.fstat(listener.fileno()).st_uid, -1)
-    sockets.attach(gate, [_DROP])
-    gate.bind((vip, port))
+    sockets.attach(gate, [bpf.DROP])
+    gate.bind((vip, sockets.endpoint(listener)[1]))
     gate.listen()
     # A server that listens on the VIP alone is the gate's equal, and the first of the two.
-    sockets.attach(gate, [(_RETURN, 0, 0, 1)], sockets.CHOICE)
+    sockets.attach(gate, [(bpf.RETURN, 0, 0, 1)], sockets.CHOICE)
     return gate
 
 
-def _close_between_transactions(
-    ours: Instance, vips: Collection[str], listeners: Sequence[socket.socket]
-) -> None:
-    """Return when no session is left, the time is up, or the server does not answer."""
-    server = DbSession(ours.socket)
-    with contextlib.suppress(HadbError, OSError), _within(LONGEST):
-        while (sessions := _sessions(ours, vips)) or sockets.with_waiting(listeners):
-            for session in sessions:
-                sockets.attach(session, _NO_PINGS)
-            asked_at, busy = _busy_ports(server)
-            for session in sessions:
-                # What the server has said holds only for a session that has been quiet since.
-                is_quiet = _quiet_for(session) >= max(_QUIET, time.monotonic() - asked_at)
-                if is_quiet and _client_port(session) not in busy:
-                    _close(session)
-                session.close()
+def _close_between_transactions(sessions: _Sessions, server: DbSession, answers: socket.socket) -> None:
+    """Return when no session is left, or the time is up."""
+    began, lost = time.monotonic(), 0.0
+    sessions.find_new()
+    while sessions.open or sockets.with_waiting(sessions.listeners):
+        for session in sessions.open.values():
+            session.drop_pings()
+        # Before the server is asked: such a session stands still, so the answer holds for it.
+        held_up = {session for session in sessions.open.values() if session.is_held_up()}
+        if time.monotonic() > began + LONGEST + lost and not held_up:
+            return
+        asked_at, busy = _busy_ports(server)
+        for ok in tap.segments(answers):
+            if answered := sessions.open.get((ok.source, ok.destination)):
+                answered.hear(ok.payload)
+        for session in list(sessions.open.values()):
+            quiet, is_busy = session.quiet_for(), session.has_begun or str(session.client_port) in busy
+            if quiet == math.inf or (not is_busy and _is_quiet(quiet, asked_at)):
+                sessions.close(session)
+            elif is_busy and session in held_up:
+                # That `SELECT 1` is part of a transaction, which gets back the time until it is sent again.
+                session.let_select_through()
+                lost = max(lost, 2 * quiet + _FIRST_RETRANSMISSION)
+        sessions.find_new()
 
 
 def _busy_ports(server: DbSession) -> tuple[float, set[str]]:
@@ -128,32 +185,6 @@ def _busy_ports(server: DbSession) -> tuple[float, set[str]]:
         fcntl.flock(turn, fcntl.LOCK_EX)
         time.sleep(_BETWEEN_READS)
         return time.monotonic(), {row[0] for row in server.rows(_BUSY)}
-
-
-def _sessions(ours: Instance, vips: Collection[str]) -> list[socket.socket]:
-    connections = sockets.shared(instance.server(), [ours.port], listening=False)
-    return [one for one in connections if sockets.endpoint(one)[0] in vips and _info(one)[0] == _ESTABLISHED]
-
-
-def _info(session: socket.socket) -> tuple[int, ...]:
-    return _TCP_INFO.unpack(session.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TCP_INFO.size))
-
-
-def _quiet_for(session: socket.socket) -> float:
-    return min(_info(session)[1:]) / 1000
-
-
-def _client_port(session: socket.socket) -> str:
-    try:
-        return str(session.getpeername()[1])
-    except OSError:
-        return ""
-
-
-def _close(session: socket.socket) -> None:
-    # The client may have been first.
-    with contextlib.suppress(OSError):
-        session.shutdown(socket.SHUT_RDWR)
 
 
 class _TimeIsUp(BaseException):

@@ -64,7 +64,7 @@ def _note(content: str) -> None:
 
 def _listeners(ours: Instance) -> list[socket.socket]:
     if server := instance.server():
-        return sockets.shared(server, (ours.port, ours.extra_port), listening=True)
+        return sockets.listeners_of(server, (ours.port, ours.extra_port))
     opened = []
     for address, port in ours.endpoints():
         try:
@@ -127,7 +127,7 @@ def launch(argv: list[str]) -> NoReturn:
 
 def _passed(ours: Instance) -> dict[str, str]:
     """Put the sockets where sd_listen_fds(3) has them, and return what tells the server so."""
-    held = sockets.shared(instance.holder(), (ours.port, ours.extra_port), listening=True)
+    held = sockets.listeners_of(instance.holder(), (ours.port, ours.extra_port))
     wanted = {(sockets.canonical(address), port) for address, port in ours.endpoints()}
     found = set(map(sockets.endpoint, held))
     optional = {one for one in wanted if one[0] == "::" and ("0.0.0.0", one[1]) in wanted}

@@ -9,7 +9,9 @@ import os
 import select
 import socket
 import struct
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+
+from hadb_core.port.bpf import Instruction
 
 _PIDFD_GETFD = 438  # the same on every architecture
 FILTER, CHOICE = 26, 51  # SO_ATTACH_FILTER, SO_ATTACH_REUSEPORT_CBPF
@@ -17,9 +19,6 @@ _IP_FREEBIND = 15
 # The kernel cuts it down to net.core.somaxconn.
 BACKLOG = 65535
 _RESET_AT_CLOSE = struct.pack("ii", 1, 0)
-
-Instruction = tuple[int, int, int, int]
-"""Of classic BPF: code, how many to skip where true, how many where false, and a constant."""
 
 
 def tcp(address: str) -> socket.socket:
@@ -68,27 +67,31 @@ def endpoint(one: socket.socket) -> tuple[str, int]:
     return canonical(address), port
 
 
-def shared(pid: int, ports: Collection[int], *, listening: bool) -> list[socket.socket]:
-    """Return copies of a process's listeners on some ports, or of its connections there; see pidfd_getfd(2)."""
+def listeners_of(pid: int, ports: Collection[int]) -> list[socket.socket]:
+    """Return copies of a process's listeners on some ports."""
     found = []
-    for one in _all_of(pid):
-        is_tcp = one.family in (socket.AF_INET, socket.AF_INET6) and one.type == socket.SOCK_STREAM
-        if is_tcp and endpoint(one)[1] in ports and listens(one) == listening:
+    for _, one in copies(pid):
+        if listens(one) and endpoint(one)[1] in ports:
             found.append(one)
         else:
             one.close()
     return found
 
 
-def _all_of(pid: int) -> Iterator[socket.socket]:
+def copies(pid: int, known: Container[str] = ()) -> Iterator[tuple[str, socket.socket]]:
+    """Yield a process's TCP sockets by their names in ``/proc``, but for known ones; see pidfd_getfd(2)."""
     libc = ctypes.CDLL(None)
     # A process may end, and close its files, at any moment.
     with contextlib.suppress(OSError), open(os.pidfd_open(pid), "rb", buffering=0) as process:
         for number in os.listdir(f"/proc/{pid}/fd"):
             with contextlib.suppress(OSError):
-                is_socket = os.readlink(f"/proc/{pid}/fd/{number}").startswith("socket:")
-                if is_socket and (copy := libc.syscall(_PIDFD_GETFD, process.fileno(), int(number), 0)) >= 0:
-                    yield socket.socket(fileno=copy)
+                name = os.readlink(f"/proc/{pid}/fd/{number}")
+                is_new = name.startswith("socket:") and name not in known
+                if is_new and (copy := libc.syscall(_PIDFD_GETFD, process.fileno(), int(number), 0)) >= 0:
+                    if (one := socket.socket(fileno=copy)).proto == socket.IPPROTO_TCP:
+                        yield name, one
+                    else:
+                        one.close()
 
 
 def listens(one: socket.socket) -> bool:

@@ -84,6 +84,11 @@ def with_slow_paths(host):
     host.write("block/sdb/queue/io_timeout", "180000\n")
 
 
+def mute_relay(host):
+    host.attributes["hadb-relay", host.node.other] = "on"
+    host.watch()
+
+
 def of_server(code):
     """The server's probe has tests of its own, in test/unit/monitor and test/tool."""
 
@@ -325,6 +330,7 @@ HARMS = (
     Harm("network-unsteady", "less than a minute", later=return_lately),
     Harm("vip-conflict", "another host (aa:bb)", later=lambda host: host.segment._rivals.update(vip="aa:bb")),
     Harm("vip-unreachable", "cannot connect", later=lambda host: host.monitor._vips._failures.update(vip=(0, "no"))),
+    Harm("relay-silent", "does not hear of new connections", later=mute_relay),
     Harm("server-silent", "does not answer", later=lambda host: setattr(host, "server_answers", False)),
     *map(of_server, ("commits-stalled", "writes-blocked", "connections-full", "overloaded", "read-only")),
     *map(of_server, ("server-refuses", "upgrade-due", "off-volume", "volume-full")),

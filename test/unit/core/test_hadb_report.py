@@ -47,6 +47,7 @@ def test_every_secret_of_the_pillar_is_found() -> None:
         "change-me-bmc-1",
         "change-me-bmc-2",
         "change-me-nova",
+        "change-me-placement",
         "change-me-glance",
     }
 

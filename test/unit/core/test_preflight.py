@@ -492,7 +492,7 @@ def test_the_secrets_of_the_example_are_warned_of():
     facts = blank()
     facts["db1"]["system"]["placeholders"] = placeholders(load("pillar.example")["hadb"])
     named = [line.partition(": ")[0] for line in warnings(document(), facts)]
-    assert len(named) == 4 and "hadb:nodes:db2:bmc:password" in named
+    assert len(named) == 5 and "hadb:nodes:db2:bmc:password" in named
     assert placeholders(load("test/lab/pillar.sls")["hadb"]) == []
 
 

@@ -212,7 +212,7 @@ def test_the_pillar_may_widen_or_narrow_the_preset() -> None:
 def test_all_faults_are_named_at_once() -> None:
     with pytest.raises(Invalid) as error:
         db_content.wanted(
-            ["openstack_glance", "openstack_nova"],
+            ["openstack_heat", "openstack_nova"],
             {
                 "x" * 65: {},
                 "nova": {"size": 1, "charset": "utf8mb4", "age": 2},
@@ -223,7 +223,7 @@ def test_all_faults_are_named_at_once() -> None:
         )
     assert error.value.faults == snapshot(
         (
-            "hadb:database:presets: 'openstack_glance' is unknown, there is openstack_nova",
+            "hadb:database:presets: 'openstack_heat' is unknown, there is openstack_nova, openstack_placement, openstack_keystone, openstack_glance, openstack_neutron, openstack_cinder",
             "hadb:database:databases:nova: unknown age, size; there is charset and collation",
             "hadb:database:databases:xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx: 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx' cannot be the name of a database: 1 to 64 characters, not ending in a space",
             "hadb:database:databases:y: 'a b' is not the name of a character set or collation",

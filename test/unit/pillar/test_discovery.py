@@ -89,7 +89,7 @@ def test_what_was_not_found_is_named(seen: dict[str, Any]) -> None:
         one.update(heard={"eth0": one["heard"]["eth0"]}, luns=[], bmc="")
     one.update(address="10.21.0.12", interfaces={"eth0": ["10.21.0.12/24"]})
     text = discovery.pillar(seen, "")
-    assert text.count("# TODO") == 2 * 3 + 4
+    assert text.count("# TODO") == 2 * 3 + 5
     for part in (
         "no direct cable was found",
         "no blank LUN in common",

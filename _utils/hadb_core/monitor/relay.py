@@ -1,0 +1,141 @@
+"""Telling the peer of each connection to a VIP as it is made, by UDP on every heartbeat link.
+
+The peer keeps those that the list on the volume does not have yet. Both nodes send from the port that they receive on,
+so a stateful firewall takes the other's datagrams for replies.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import select
+import socket
+import struct
+import threading
+import time
+from collections.abc import Collection, Iterator, Sequence
+
+from hadb_core.monitor.packets import Connection
+from hadb_core.port import bpf, sockets, tap
+
+_SYNS = (
+    (bpf.LOAD_BYTE_AT_X, 0, 0, 13),
+    (bpf.AND, 0, 0, 0x12),
+    (bpf.IF_EQUAL, 0, 1, 0x02),
+    tap.KEEP,
+    bpf.DROP,
+)
+# A version; by the sender's clock, now and when its list on the volume was made (0: it keeps none).
+_HEADER, _VERSION = struct.Struct("!5sdd"), b"hadb1"
+_ENTRY = struct.Struct("!16sH16sH")
+_IN_A_DATAGRAM = 32  # entries, for IPv6's smallest MTU
+_BATCH = 0.005  # s between two datagrams at least
+_GREETING = 10  # s between two at most; Linux's firewall forgets a flow after 30
+_HANDSHAKE = 1.0  # s from a SYN until its connection is surely in the kernel's table
+_MOST = 1 << 14  # connections that are kept, whatever is sent
+
+
+class Relay:
+    """Both directions, in the thread of :meth:`run`.
+
+    links
+        For each: this node's address, the peer's, and the port of both.
+    saved_at, heard_at
+        When the list on the volume was made, 0 unless this node keeps it; when the peer last sent anything.
+    """
+
+    def __init__(self, vips: Collection[str], links: Sequence[Sequence[str | int]]) -> None:
+        self.saved_at, self.heard_at = 0.0, -math.inf
+        self._vips = vips
+        self._unopened = [(str(own), str(peer), int(port)) for own, peer, port in links]
+        self._links: list[socket.socket] = []
+        self._young: dict[bytes, float] = {}
+        self._lock = threading.Lock()
+
+    def take(self) -> set[Connection]:
+        """Return the peer's young connections, and forget them."""
+        with self._lock:
+            young, self._young = self._young, {}
+        return set(_connections(young))
+
+    def run(self) -> None:
+        """Work for ever."""
+        families = {tap.ARRIVING_IPV6 if ":" in vip else tap.ARRIVING_IPV4 for vip in self._vips}
+        taps, greet_at = [tap.opened(family, _SYNS) for family in families], 0.0
+        while True:
+            if time.monotonic() >= greet_at:
+                self._open_links()
+                self._send([])
+                greet_at = time.monotonic() + (1 if self._unopened else _GREETING)
+            for ready in select.select([*taps, *self._links], [], [], max(0, greet_at - time.monotonic()))[0]:
+                if ready in taps:
+                    self._pass_on(ready)
+                else:
+                    self._receive(ready)
+
+    def _open_links(self) -> None:
+        """Open those that have got their address. Connected, a socket takes datagrams only from the peer."""
+        for own, peer, port in list(self._unopened):
+            link = socket.socket(socket.AF_INET6 if ":" in own else socket.AF_INET, socket.SOCK_DGRAM)
+            try:
+                link.bind((own, port))
+                link.connect((peer, port))
+            except OSError:
+                link.close()
+                continue
+            link.setblocking(False)
+            self._links.append(link)
+            self._unopened.remove((own, peer, port))
+
+    def _pass_on(self, syns: socket.socket) -> None:
+        ours = (one for one in tap.segments(syns, _IN_A_DATAGRAM) if one.destination[0] in self._vips)
+        if entries := [_entry(Connection(*one.destination, *one.source)) for one in ours]:
+            self._send(entries)
+        if len(entries) < _IN_A_DATAGRAM:
+            time.sleep(_BATCH)
+
+    def _send(self, entries: Sequence[bytes]) -> None:
+        datagram = _HEADER.pack(_VERSION, time.monotonic(), self.saved_at) + b"".join(entries)
+        for link in self._links:
+            # A cable may be cut, or the peer down.
+            with contextlib.suppress(OSError):
+                link.send(datagram)
+
+    def _receive(self, link: socket.socket) -> None:
+        with contextlib.suppress(OSError, struct.error):
+            datagram = link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size)
+            version, sent_at, saved_at = _HEADER.unpack_from(datagram)
+            entries = [one for (one,) in struct.iter_unpack(f"{_ENTRY.size}s", datagram[_HEADER.size :])]
+            if version == _VERSION:
+                self.heard_at = time.monotonic()
+                with self._lock:
+                    remember(self._young, entries, sent_at, saved_at)
+
+
+def remember(young: dict[bytes, float], entries: Sequence[bytes], sent_at: float, saved_at: float) -> None:
+    """Add entries to those of the peer, the oldest first, and drop those that are on the volume."""
+    for entry in entries:
+        young.pop(entry, None)
+        young[entry] = sent_at
+    while young:
+        oldest, seen_at = next(iter(young.items()))
+        is_of_an_earlier_boot = seen_at > sent_at + _GREETING
+        if len(young) <= _MOST and not (
+            saved_at and (seen_at < saved_at - _HANDSHAKE or is_of_an_earlier_boot)
+        ):
+            return
+        del young[oldest]
+
+
+def _entry(one: Connection) -> bytes:
+    vip, client = (
+        socket.inet_pton(socket.AF_INET6, address if ":" in address else f"::ffff:{address}")
+        for address in (one.vip, one.client)
+    )
+    return _ENTRY.pack(vip, one.port, client, one.client_port)
+
+
+def _connections(entries: Collection[bytes]) -> Iterator[Connection]:
+    for own, port, other, client_port in map(_ENTRY.unpack, entries):
+        vip, client = (sockets.canonical(socket.inet_ntop(socket.AF_INET6, one)) for one in (own, other))
+        yield Connection(vip, port, client, client_port)

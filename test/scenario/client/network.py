@@ -1,0 +1,30 @@
+"""Threads of the test's own process inside the lab's network."""
+
+from __future__ import annotations
+
+import ctypes
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pymysql
+
+from scenario.lab import Lab
+
+_NETWORK = 0x40000000
+
+
+def threads(lab: Lab, count: int = 1) -> ThreadPoolExecutor:
+    """Return a pool of them. A socket that one has opened stays in that network, whoever uses it."""
+
+    def enter() -> None:
+        with Path(lab.run.namespace_file).open("rb") as namespace:
+            assert ctypes.CDLL(None).setns(namespace.fileno(), _NETWORK) == 0
+
+    return ThreadPoolExecutor(count, initializer=enter)
+
+
+def login(lab: Lab, **how) -> pymysql.Connection:
+    """Log in as Nova; only in such a thread."""
+    password = lab.pillar["database"]["accounts"]["nova"]["password"]
+    usual = {"host": lab.vip["address"], "user": "nova", "password": password, "database": "nova"}
+    return pymysql.connect(**usual | how, ssl_disabled=True)

@@ -1,0 +1,1 @@
+"""A real OpenStack control plane as the client of a lab."""
