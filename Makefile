@@ -42,7 +42,7 @@ check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 test: machine ## what CI runs: check, then a real pair is built, broken and restored; under twenty minutes
 	@$(STEPS) $(CHECK) host images smoke
 
-test-all: machine ## also both Salts, the real tools, 25 faults, and coverage; an hour
+test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; an hour
 	@HADB_COVERAGE=1 $(STEPS) $(CHECK) unit-old host orchestration-new orchestration-old untimed timed coverage images scenario
 
 faults: machine ## all that the lab can show: every fault, function and state, security, growth, adoption, upgrades; hours
@@ -141,7 +141,7 @@ images: machine host
 smoke: setup
 	$(VENV)/bin/pytest $(REPORT) --exitfirst test/scenario -m smoke
 
-scenario: setup ## in the lab: refusals, an interrupted build, 25 faults and a restore
+scenario: setup ## in the lab: refusals, an interrupted build, 26 faults and a restore
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly'
 
 faults-played: setup $(NOVA)/.ready $(OSLO)/.ready

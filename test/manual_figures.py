@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import statistics
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -41,6 +42,7 @@ ONE_WRITER = {
     "array pauses for two minutes": ("the array pauses for two minutes", "Commits stall."),
     "both heartbeat cables cut": ("split brain", "Nothing. The passive node is fenced."),
 }  # fmt: skip
+_OF_CLOUD = ("event", "times", "clients", "pause", "boots", "failed requests", "stuck servers")
 _PEERS = [title for side, title in SIDES.items() if side != OURS]
 
 
@@ -51,10 +53,31 @@ def blocks() -> dict[tuple[str, str], str]:
     excerpt = [(UNDER_LOAD[fault][0], *_medians(cells, fault)) for fault in OF_ALL]
     return {
         ("docs/performance.md", "downtime"): table(head, [*_under_load(cells), *_one_writer()]),
+        ("docs/performance.md", "cloud"): table(_OF_CLOUD, map(_of_cloud, cloud().values())),
         ("README.md", "peer"): table(("event", *SIDES.values()), excerpt),
         ("docs/runbook.md", "codes"): table(("code", "severity", "node", "checked"), _codes()),
         ("docs/reliability.md", "counts"): table(("suite", "result"), _counts()),
     }
+
+
+def cloud() -> dict[str, dict[str, Any]]:
+    """Return the results of test_cloud.py, by event and clients."""
+    return dict(sorted(json.loads((KEPT / "cloud.json").read_text(encoding="utf-8")).items()))
+
+
+def _of_cloud(row: dict[str, Any]) -> Sequence[object]:
+    pauses = row["pauses"]
+    pause = f"{statistics.median(pauses):.1f} s" + (f" ({min(pauses)}-{max(pauses)})" if pauses[1:] else "")
+    failed = f"{row['failed']} of {row['requests']:,}" if "failed" in row else ""
+    return (
+        row["event"],
+        len(pauses),
+        row["clients"],
+        pause,
+        row.get("boots", ""),
+        failed,
+        row.get("stuck", ""),
+    )
 
 
 def _codes() -> Iterator[Sequence[str]]:

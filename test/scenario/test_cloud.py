@@ -148,9 +148,9 @@ def cloud(pair):
 
 def clear(cloud):
     """Type the page's steps, and return how many servers they have found."""
-    stuck = cloud.type(page.block("After a crash", "sh")).split()
-    if stuck:
-        cloud.type(page.block("Delete them", "sh").replace("ID", " ".join(stuck)))
+    stuck = set(cloud.type(page.block("After a crash", "sh")).split())
+    for server in stuck:
+        cloud.type(page.block("Delete them", "sh").replace("ID", server))
     cloud.type(page.block("Free their resources", "sh").strip() + " || [ $? = 4 ]")
     return len(stuck)
 
@@ -168,7 +168,7 @@ def test_each_url_of_the_page_works_and_the_client_boots_a_server(cloud):
                 session.query("CREATE TEMPORARY TABLE allowed (id INT)")
     assert "ACTIVE" in cloud.type(BOOT)
     # As a crash leaves one, so that the page's steps have work whatever the crashes below do.
-    stick = "UPDATE nova.instances SET vm_state = 'building', task_state = 'spawning' WHERE deleted = 0"
+    stick = "UPDATE nova.instances SET vm_state = 'building', task_state = 'deleting' WHERE deleted = 0"
     cloud.lab.ask(ready(cloud.lab), f'mysql -e "{stick}"')
     assert left_over(cloud.lab) == {"allocations": 1, "servers": 1}
     assert (clear(cloud), left_over(cloud.lab)) == (1, {})
@@ -189,7 +189,7 @@ def test_the_cloud_goes_on(cloud, event, pools, times):
     cloud.use(pools)
     with users.working(lab) as load:
         for number in rounds(times):
-            pauses.append(play(lab, event, load.waiting, by_crm=number > 1))
+            pauses.append(play(lab, event, load.waiting, by_crm=number > 0))
         load.wait_boot()
     left = left_over(lab)
     stuck = clear(cloud) if left else 0

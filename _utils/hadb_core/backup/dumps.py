@@ -111,9 +111,7 @@ def write(socket: str, databases: Sequence[str], file: Path) -> list[str]:
     complaints = said.err.strip().splitlines() if said.code else []
     has_reasons = said.code in _SERVER_ERRORS and complaints
     if (said.code and not has_reasons) or _INTERRUPTED.search(said.err) or _END not in files.end(file, 200):
-        first = next(filter(_INTERRUPTED.search, complaints), "") or next(
-            iter(complaints), f"exit code {said.code}"
-        )
+        first, *_ = *filter(_INTERRUPTED.search, complaints), *complaints, f"exit code {said.code}"
         raise Refused(
             f"the dump of {', '.join(databases)} was cut off, so nothing was changed: {first}",
             "run this again; if a damaged table crashes the server, restore the whole backup",

@@ -29,8 +29,9 @@ _SYNS = (
 _HEADER, _VERSION = struct.Struct("!5sdd"), b"hadb1"
 _ENTRY = struct.Struct("!16sH16sH")
 _IN_A_DATAGRAM = 32  # entries, for IPv6's smallest MTU
-_BATCH = 0.005  # s between two datagrams at least
-_GREETING = 10  # s between two at most; Linux's firewall forgets a flow after 30
+_REST = 0.001  # s after each turn, so that a flood leaves the monitor's other threads their time
+_IN_A_TURN = 4  # datagrams that are read from one link
+_GREETING = 10  # s between two datagrams at most; Linux's firewall forgets a flow after 30
 _HANDSHAKE = 1.0  # s from a SYN until its connection is surely in the kernel's table
 _MOST = 1 << 14  # connections that are kept, whatever is sent
 
@@ -72,6 +73,7 @@ class Relay:
                     self._pass_on(ready)
                 else:
                     self._receive(ready)
+            time.sleep(_REST)
 
     def _open_links(self) -> None:
         """Open those that have got their address. Connected, a socket takes datagrams only from the peer."""
@@ -91,8 +93,6 @@ class Relay:
         ours = (one for one in tap.segments(syns, _IN_A_DATAGRAM) if one.destination[0] in self._vips)
         if entries := [_entry(Connection(*one.destination, *one.source)) for one in ours]:
             self._send(entries)
-        if len(entries) < _IN_A_DATAGRAM:
-            time.sleep(_BATCH)
 
     def _send(self, entries: Sequence[bytes]) -> None:
         datagram = _HEADER.pack(_VERSION, time.monotonic(), self.saved_at) + b"".join(entries)
@@ -103,13 +103,14 @@ class Relay:
 
     def _receive(self, link: socket.socket) -> None:
         with contextlib.suppress(OSError, struct.error):
-            datagram = link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size)
-            version, sent_at, saved_at = _HEADER.unpack_from(datagram)
-            entries = [one for (one,) in struct.iter_unpack(f"{_ENTRY.size}s", datagram[_HEADER.size :])]
-            if version == _VERSION:
-                self.heard_at = time.monotonic()
-                with self._lock:
-                    remember(self._young, entries, sent_at, saved_at)
+            for _ in range(_IN_A_TURN):
+                datagram = link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size)
+                version, sent_at, saved_at = _HEADER.unpack_from(datagram)
+                entries = [one for (one,) in struct.iter_unpack(f"{_ENTRY.size}s", datagram[_HEADER.size :])]
+                if version == _VERSION:
+                    self.heard_at = time.monotonic()
+                    with self._lock:
+                        remember(self._young, entries, sent_at, saved_at)
 
 
 def remember(young: dict[bytes, float], entries: Sequence[bytes], sent_at: float, saved_at: float) -> None:

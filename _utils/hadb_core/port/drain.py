@@ -31,6 +31,7 @@ _BUSY = """SELECT SUBSTRING_INDEX(HOST, ':', -1) FROM information_schema.PROCESS
 _MANY = 100  # sessions; to close more would lengthen the pause
 # Seconds: a fifth of the action's timeout, which ocf:hadb:address allows for it.
 _LONGEST_THINNING = int(os.environ.get("OCF_RESKEY_CRM_meta_timeout", "60000")) / 5000  # noqa: SIM112
+_LONGEST_LOGIN = 3.0  # s
 _MOST_LOST = 1.5  # s that a transaction gets back at most; a server that hangs is awaited so much longer
 _FIRST_RETRANSMISSION = 0.25  # s after a client's packet; each further one takes twice as long
 
@@ -74,8 +75,8 @@ def drained(ours: Instance, vips: Sequence[str], *, leaving: bool) -> Iterator[N
     with _together():
         sessions = _Sessions(instance.server() or instance.holder(), vips)
         if leaving and len(sessions.open) > _MANY and ours.is_served():
-            with contextlib.suppress(HadbError, OSError), _within(_LONGEST_THINNING):
-                _close_idle(sessions, DbSession(ours.socket))
+            with contextlib.suppress(HadbError, OSError):
+                _thin_out(sessions, DbSession(ours.socket))
     with contextlib.ExitStack() as gates:
         for listener, vip in itertools.product(sessions.listeners, vips):
             if _is_reached_by(listener, vip):
@@ -102,20 +103,26 @@ def _together() -> Iterator[None]:
             fcntl.flock(drains, fcntl.LOCK_EX)
 
 
-def _close_idle(sessions: _Sessions, server: DbSession) -> None:
+def _thin_out(sessions: _Sessions, server: DbSession) -> None:
     """Close the idle sessions while clients still work, and wait until the server is done with them."""
-    asked_at, busy = _busy_ports(server)
-    staying = _connected(server)
-    for session in list(sessions.open.values()):
-        if str(session.client_port) not in busy and _is_quiet(session.quiet_for(), asked_at):
-            sessions.close(session)
-            staying -= 1
-    before = math.inf
-    # Clients may open new ones meanwhile.
-    while (left := _connected(server)) > staying + _MANY or left < before:
-        before = left
-        time.sleep(_BETWEEN_READS)
-    server.close()
+    answer = []
+    with _within(_LONGEST_LOGIN):
+        answer = server.rows("SELECT 1")
+    # A server that hangs serves no client meanwhile.
+    if not answer:
+        return
+    with _within(_LONGEST_THINNING):
+        staying, before = _connected(server), math.inf
+        asked_at, busy = _busy_ports(server)
+        for session in list(sessions.open.values()):
+            if str(session.client_port) not in busy and _is_quiet(session.quiet_for(), asked_at):
+                sessions.close(session)
+                staying -= 1
+        # Clients may open new ones.
+        while (left := _connected(server)) > staying + _MANY or left < before:
+            before = left
+            time.sleep(_BETWEEN_READS)
+        server.close()
 
 
 def _connected(server: DbSession) -> int:

@@ -15,7 +15,7 @@ from scenario.client.writer import Writer
 from scenario.verdict import invariants
 from scenario.wait import TooLateError, until
 
-# Seconds that a connection must be old for hadb to know it.
+# Seconds that a connection must be old to be in the list on the volume.
 _KNOWN = 2.0
 _FIRST_SECONDS = 60.0
 # An attempt to connect ends after 10 s, and TCP asks again after twice the time it has waited, 120 s at most.

@@ -86,6 +86,8 @@ def working(lab: Lab) -> Iterator[Users]:
         work = threads.map(users.work, range(USERS))
         try:
             users.wait_boot()
+            # A Keystone that has just started may refuse a request while it loads its policy.
+            users.answers.clear()
             yield users
         finally:
             users.is_over.set()
