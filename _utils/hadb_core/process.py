@@ -145,9 +145,12 @@ def feeding(argv: Sequence[str]) -> Iterator[IO[bytes]]:
             env={**os.environ, **LOCALE},
         )
         assert process.stdin
+        has_left_early = False
         try:
-            with contextlib.suppress(BrokenPipeError):
-                yield process.stdin
+            yield process.stdin
+            process.stdin.flush()
+        except BrokenPipeError:
+            has_left_early = True
         except BaseException:
             # At the end of its input it would carry out half a statement.
             process.kill()
@@ -156,9 +159,10 @@ def feeding(argv: Sequence[str]) -> Iterator[IO[bytes]]:
             with contextlib.suppress(BrokenPipeError):
                 process.stdin.close()
             process.wait()
-        if process.returncode:
+        if process.returncode or has_left_early:
             said.seek(max(0, said.tell() - 2000))
-            raise CommandFailed(argv, process.returncode, err=said.read().decode(errors="replace"))
+            why = said.read().decode(errors="replace") or "it has not read all of its input"
+            raise CommandFailed(argv, process.returncode, err=why)
 
 
 def _salt(run_all: RunAll, argv: list[str], **how: Any) -> tuple[Mapping[str, Any] | None, str]:

@@ -26,7 +26,8 @@ def peak(new: dumps.Cost, old: dumps.Cost, freed: int) -> int:
 
 def way_back(old: str | Path) -> str:
     """Return how an operator undoes a restore."""
-    return f"{unfinished.undo_command(old)} brings the old data back"
+    what = "that incomplete" if str(old).endswith(safety.INCOMPLETE) else "the old"
+    return f"{unfinished.undo_command(old)} brings {what} data back"
 
 
 class Replacement:
@@ -68,12 +69,12 @@ class Replacement:
         if not earlier and not allow_damaged:
             safety.refuse_incomplete(saved)
         self._require_room(dump.cost, dumps.NO_COST if earlier else saved.cost)
-        self._refuse_locked()
         is_whole = not saved.faults and not earlier
         name = safety.keep(self._run_all, saved, scratch.parent, self._live.values(), is_whole)
         saved = dataclasses.replace(saved, path=name)
         self.warnings += filter(None, [safety.shortcoming(saved)])
         old = earlier or str(saved.path)
+        self._refuse_locked()
         unfinished.write(self._volume.path, self._unfinished | dict.fromkeys(self._databases, old))
         tell(f"Loading {self._names}; {way_back(old)}")
         try:

@@ -12,6 +12,7 @@ from hadb_core.backup import dumps, manifest, room, timelines
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll, run
 
+INCOMPLETE = ".incomplete.sql"
 _DRAFT = "before.sql"
 _FILES = ".files"
 
@@ -37,7 +38,7 @@ def refuse_incomplete(dump: dumps.Dump) -> None:
 def keep(run_all: RunAll, dump: dumps.Dump, directory: Path, folders: Iterable[Path], is_whole: bool) -> Path:
     """Give a draft its name beside the backups. Of damaged tables the files stay too: a specialist may read them."""
     first = urllib.parse.quote(dump.databases[0], safe="")
-    ending = ".sql" if is_whole else ".incomplete.sql"
+    ending = ".sql" if is_whole else INCOMPLETE
     names = (f"{first}-before-{timelines.stamp(moment)}{ending}" for moment in itertools.count(time.time()))
     target = next(directory / name for name in names if not (directory / name).exists())
     if dump.faults:
@@ -60,7 +61,7 @@ def shortcoming(dump: dumps.Dump) -> str:
         return f"{dump.path} lacks what could not be read ({unread}); the old files are in {copies}"
     if dump.faults:
         return f"{dump.path} lacks what could not be read ({dump.faults})"
-    if dump.path.match("*.incomplete.sql"):
+    if dump.path.name.endswith(INCOMPLETE):
         return f"{dump.path} has what an unfinished restore had left"
     return "" if dump.has_end else f"{dump.path} is cut off"
 

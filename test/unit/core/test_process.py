@@ -164,3 +164,8 @@ def test_a_service_runs_commands_without_salt() -> None:
     assert run(directly, ["cat"], stdin="word").out == "word"
     with pytest.raises(CommandFailed, match="did not end within"):
         run(directly, ["sleep", "60"], timeout=0.1)
+
+
+def test_a_command_that_leaves_its_input_unread_has_failed():
+    with pytest.raises(CommandFailed, match="not read all"), feeding(["true"]) as command:
+        command.write(bytes(1 << 20))
