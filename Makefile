@@ -33,7 +33,7 @@ help: ## this list
 demo: machine host ## two blank nodes become a fenced database, watched live; leaves the lab running
 	test/demo --distro $(DISTRO) --salt $(SALT)
 
-cloud: setup $(NOVA)/.ready ## Keystone, Placement, Glance and Nova on the lab of `make demo`, until Ctrl-C
+cloud: setup $(NOVA)/.ready ## Keystone, Placement, Glance and Nova on the lab of `make demo`, until Ctrl-C; empties their databases
 	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m scenario.cloud
 
 check: ## lint, types, unit and render tests; no root, no lab; a few minutes

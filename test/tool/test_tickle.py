@@ -15,7 +15,7 @@ from relay_pair import Host
 from scenario.wait import until
 
 from hadb_core.monitor import clients, netlink, packets, vips
-from hadb_core.monitor.relay import Relay
+from hadb_core.monitor.relay import Relay, successors
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 _MAC = "02:00:00:00:00:50"
@@ -107,3 +107,15 @@ def test_the_peer_hears_of_connections_to_a_vip_over_either_link_and_behind_a_fi
             lambda: heard.update(peer.take()) or heard >= wanted, 30, lambda: f"it has heard of {len(heard)}"
         )
     assert heard == wanted
+
+
+def test_the_next_connection_of_a_client_is_foreseen(hosts) -> None:
+    client, active, _ = hosts
+    relay_pair.wire(*hosts)
+    service = (relay_pair.VIPS[0], 3307)
+    with active.does(socket.create_server, service):
+        made = [client.does(socket.create_connection, service) for _ in range(50)]
+    young = [packets.Connection(*service, *one.getsockname()) for one in made]
+    missed = [one for known, one in enumerate(young[1:], 1) if one not in successors(young[:known])]
+    # Linux begins at another port every 10 s, and at the end of its range.
+    assert len(missed) <= 2

@@ -24,7 +24,7 @@ from hadb_core.findings import Finding, finding
 from hadb_core.monitor import netlink, packets
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
-from hadb_core.monitor.relay import Relay
+from hadb_core.monitor.relay import Relay, successors
 from hadb_core.notices import TOLD
 from hadb_core.port import instance
 
@@ -36,6 +36,7 @@ _INTERVAL = 1.0  # s between two looks at its connections
 _WRITE_INTERVAL = 2  # s between two writes that only show that the volume takes them
 # Seconds after the server's start. Linux answers two such ACKs a second; an ARP cache may be stale for a minute.
 _ROUNDS = (0, 0.6, 1.2, 2, 4, 8, 15, 30, 45, 60)
+_INHERITED = 15  # s for which those of the node before stay listed: this one may be lost too
 _LARGEST_LIST = 1 << 24  # bytes; 100,000 connections are the server's own limit
 
 
@@ -116,8 +117,7 @@ class Clients:
                 for connection in left - live:
                     with contextlib.suppress(OSError):
                         packets.tickle(connection, len(rounds) % 2 << 31)
-            # Those of the node before stay listed for that time: this one may be lost too.
-            self._known = asked_at, live | left if rounds else live
+            self._known = asked_at, live | left if asked_at < began + _INHERITED else live
             if self._known[1] != self._saved:
                 self._changed.set()
             next_round = began + rounds[0] - time.monotonic() if rounds else _INTERVAL
@@ -127,7 +127,8 @@ class Clients:
         """Return the connections of the server before, from the volume and from the peer."""
         with contextlib.suppress(OSError):
             self._saved = unpacked(untrusted.text(self._file, _LARGEST_LIST))
-        return self._ours(self._saved | self.relay.take())
+        young = self.relay.take()
+        return self._ours(self._saved.union(young, successors(young)))
 
     def _ours(self, some: Iterable[Connection]) -> frozenset[Connection]:
         return frozenset(one for one in some if one.vip in self._vips)

@@ -33,6 +33,8 @@ _REST = 0.001  # s after each turn, so that a flood leaves the monitor's other t
 _IN_A_TURN = 4  # datagrams that are read from one link
 _GREETING = 10  # s between two datagrams at most; Linux's firewall forgets a flow after 30
 _HANDSHAKE = 1.0  # s from a SYN until its connection is surely in the kernel's table
+# Linux gives a client's next connection to a service a port that is 2 to 16 higher. This covers three at least.
+_NEXT_PORTS = range(2, 50, 2)
 _MOST = 1 << 14  # connections that are kept, whatever is sent
 
 
@@ -53,11 +55,11 @@ class Relay:
         self._young: dict[bytes, float] = {}
         self._lock = threading.Lock()
 
-    def take(self) -> set[Connection]:
-        """Return the peer's young connections, and forget them."""
+    def take(self) -> list[Connection]:
+        """Return the peer's young connections, the oldest first, and forget them."""
         with self._lock:
             young, self._young = self._young, {}
-        return set(_connections(young))
+        return list(_connections(young))
 
     def run(self) -> None:
         """Work for ever."""
@@ -126,6 +128,17 @@ def remember(young: dict[bytes, float], entries: Sequence[bytes], sent_at: float
         ):
             return
         del young[oldest]
+
+
+def successors(young: Sequence[Connection]) -> set[Connection]:
+    """Return what each client may have opened next: a node is lost before it can tell of its very last connections."""
+    newest = {(one.vip, one.port, one.client): one for one in young}
+    return {
+        one._replace(client_port=one.client_port + step)
+        for one in newest.values()
+        for step in _NEXT_PORTS
+        if one.client_port + step < 1 << 16
+    }
 
 
 def _entry(one: Connection) -> bytes:

@@ -7,6 +7,7 @@ from typing import Any
 
 from hadb_core import timeouts
 from hadb_core.pillar import interfaces
+from hadb_core.pillar.document import peer_of
 from hadb_core.storage import sbd
 from hadb_core.storage.storage_plan import staying
 
@@ -58,7 +59,7 @@ def _addresses(node: Mapping[str, Any]) -> list[str]:
 
 def _of_relay(document: Mapping[str, Any], node: str) -> list[list[str | int]]:
     """Return the links, with the port below Corosync's: firewalls that were set up for Corosync 1 or 2 allow it."""
-    (peer,) = (one for name, one in document["nodes"].items() if name != node)
+    peer = document["nodes"][peer_of(document, node)]
     pairs = zip(document["nodes"][node]["links"], peer["links"], strict=True)
     return [[own, other, document["corosync"]["port"] - 1] for own, other in pairs]
 
