@@ -25,9 +25,10 @@ ADMIN = {
     "project_domain_name": "Default",
 }
 COMPUTES = ("compute1", "compute2")
-DEFAULT, KOLLA = "default", "kolla-ansible's"
+DEFAULT, KOLLA, PATIENT = "default", "kolla-ansible's", "`connect_timeout=60`"
 _POOLS = {
     DEFAULT: {},
+    PATIENT: {"connection_parameters": "connect_timeout=60"},
     KOLLA: {"max_pool_size": 1, "connection_recycle_time": 10, "max_retries": -1, "max_overflow": 1000},
 }
 
