@@ -193,3 +193,8 @@ def secret(value: Any, schema: Schema) -> Any:
 def text(value: Any, schema: Schema) -> Any:
     """Read a text without blanks around it."""
     return value.strip() if isinstance(value, str) else value
+
+
+def once(value: Any) -> Any:
+    """Return a list without its repetitions, which Salt's ``pillar_merge_lists`` makes; anything else as it is."""
+    return list({repr(one): one for one in value}.values()) if isinstance(value, list) else value

@@ -32,7 +32,7 @@ def taken(settings: Mapping[Any, Any]) -> dict[Any, Any]:
         if switch is False:
             name, value = "skip-log-bin", True
         result[readers.alone(name, key, settings, result)] = (
-            None if switch is True else _value(bare(name), value)
+            None if switch is True else _value(bare(name), readers.once(value))
         )
     return result
 

@@ -42,6 +42,8 @@ _HEX = _WWID[1:]
 TABLE = (
     Spelling("A key without a value counts as left out, also a whole section", "corosync:token", {"": 1000}),
     Spelling("One item is a list of one", "database:accounts:nova:hosts", {"'%'": ["%"], "'10.0.0.1, 10.0.0.2'": ["10.0.0.1", "10.0.0.2"]}),
+    Spelling("An item counts once, also where Salt's merging has doubled a list", "database:accounts:nova:hosts",
+             {"['%', localhost, '%', localhost]": ["%", "localhost"]}),
     Spelling("A LUN may be its WWID alone", "storage:luns", {_WWID: [{"wwid": _WWID}], f"[{_WWID}]": [{"wwid": _WWID}]}),
     Spelling("A filesystem may be its type alone", "storage:filesystem", {"xfs": {"type": "xfs", "mount_point": "/dbmnt", "options": "noatime"}}),
     Spelling("A quorum device may be its address alone", "corosync:quorum_device", {"10.20.0.30": {"address": "10.20.0.30"}}),

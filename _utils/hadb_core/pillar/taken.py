@@ -23,7 +23,7 @@ def taken(value: Any, schema: Schema) -> Any:
         return _list(value, schema)
     if isinstance(value, dict) or (isinstance(value, list) and "reads" not in schema):
         return value
-    return spellings.read(value, schema)
+    return spellings.read(readers.once(value), schema)
 
 
 def _mapping(value: Any, schema: Schema) -> Any:
@@ -93,7 +93,11 @@ def _list(value: Any, schema: Schema) -> Any:
         value = [one.strip() for one in value.split(",")]
     elif _is_one(value, items):
         value = [value]
-    return [taken(one, items) for one in value if one is not None] if isinstance(value, list) else value
+    if not isinstance(value, list):
+        return value
+    read = [taken(one, items) for one in readers.once(value) if one is not None]
+    # One LUN in two spellings was taken for two, and is refused.
+    return read if items.get("type") == "object" else readers.once(read)
 
 
 def _is_one(value: Any, items: Schema) -> bool:
