@@ -8,7 +8,7 @@ import json
 import socket
 import tempfile
 import time
-from collections.abc import Collection
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -33,7 +33,7 @@ __virtualname__ = "heartbeat"
 _INTERFACES = Path("/etc/network/interfaces")
 _NET = "/sys/class/net"
 _NETWORKD_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/systemd-networkd.service")
-_GENERATED = "/run/systemd/network/10-netplan-{}.network"
+_ROOT = Path("/")
 _CONFIGURED = 30  # s
 
 
@@ -51,7 +51,14 @@ def facts() -> dict[str, Any]:
         salt 'db*' heartbeat.facts
     """
     links = heartbeat_plan.read_links(_json(["ip", "-json", "-details", "address", "show"]))
-    manager, declared = _manager(links)
+    is_running, unknown = __salt__["corosync.running"](), []
+    try:
+        declared = _declared()
+    except (Refused, CommandFailed) as error:
+        if not (is_running and any(_own_files().values())):
+            raise
+        declared, unknown = {name: {} for name in heartbeat_managers.MANAGERS}, [str(error)]
+    manager = _manager(declared)
     if manager == IFUPDOWN and not heartbeat_ifupdown.reads_drop_ins(files.text(_INTERFACES)):
         raise Refused(
             f"{_INTERFACES} does not read /etc/network/interfaces.d",
@@ -62,18 +69,21 @@ def facts() -> dict[str, Any]:
         "files": {str(path): files.text(path) for path in _own_files()[manager]},
         "links": links,
         "default_routes": sorted(_default_routes()),
-        "declared": declared,
-        "corosync_running": __salt__["corosync.running"](),
+        "declared": declared[IFUPDOWN] | declared[NETPLAN],
+        "applied": declared[NETWORKD],
+        "corosync_running": is_running,
+        "unknown": unknown,
     }
 
 
-def check(document: dict[str, Any]) -> list[dict[str, str]]:
+def check(document: dict[str, Any]) -> list[dict[str, Any]]:
     """Internal. Return why this node's ends of the direct cables cannot be configured, before anything is touched.
 
     document
         The merged settings, as ``hadb.document`` returns them.
 
     ``[{"found": ..., "remedy": ...}]``; nothing means that they can, or that the site configures them itself.
+    What a running cluster has already is marked as a ``warning``.
 
     CLI Example:
 
@@ -87,10 +97,10 @@ def check(document: dict[str, Any]) -> list[dict[str, str]]:
         return []
     links = {name: node["links"] for name, node in document["nodes"].items()}
     try:
-        heartbeat_plan.plan(facts(), heartbeat_wanted.wanted(here, links, settings))
+        plan = heartbeat_plan.plan(facts(), heartbeat_wanted.wanted(here, links, settings))
     except Refused as refused:
         return [{"found": refused.reason, "remedy": refused.remedy}]
-    return []
+    return [{"found": remark, "remedy": "", "warning": True} for remark in plan.remarks]
 
 
 def write_file(path: str, text: str) -> None:
@@ -105,17 +115,12 @@ def write_file(path: str, text: str) -> None:
 
         salt db1 heartbeat.write_file /etc/network/interfaces.d/hadb-heartbeat "$TEXT"
     """
-
-    def judge(draft: str) -> None:
-        with tempfile.TemporaryDirectory(prefix="hadb-netplan-") as root:
-            files.replace(root + path, files.text(draft), mode=0o600)
-            _run(["netplan", "get", f"--root-dir={root}"])
-
     if not text:
         Path(path).unlink(missing_ok=True)
     elif path == heartbeat_networkd.NETPLAN:
+        _merged_by_netplan(text)
         # Netplan complains about a file that others can read.
-        files.replace(path, text, mode=0o600, judge=judge)
+        files.replace(path, text, mode=0o600)
     else:
         files.replace(path, text)
 
@@ -132,13 +137,15 @@ def up(interface: str) -> None:
 
         salt db1 heartbeat.up vec1
     """
-    manager, _ = _manager()
+    manager = _manager()
     if manager == IFUPDOWN:
         # A hand that removed the address did not tell ifupdown, hence --force.
         _run(["ifup", "--force", interface])
         return
     # Not `netplan apply`, which configures every interface anew and so takes the VIPs off theirs.
-    is_new = files.changed(heartbeat_networkd.NETPLAN) > files.changed(_GENERATED.format(interface))
+    is_new = files.changed(heartbeat_networkd.NETPLAN) > files.changed(
+        heartbeat_networkd.netplan_unit(interface)
+    )
     if manager == NETPLAN and is_new:
         _run(["netplan", "generate"])
     _run(["systemctl", "start", "systemd-networkd"])
@@ -163,7 +170,7 @@ def down(interface: str) -> None:
 
         salt db1 heartbeat.down vec1
     """
-    if _manager()[0] == IFUPDOWN:
+    if _manager() == IFUPDOWN:
         _run(["ifdown", "--force", interface])
     elif Path(_NET, interface, "bonding").exists():
         _run(["ip", "link", "delete", interface])
@@ -232,44 +239,82 @@ def _own_files() -> dict[str, list[Path]]:
     return {manager: sorted(Path(one).parent.glob(Path(one).name)) for manager, one in patterns.items()}
 
 
-def _manager(links: Collection[str] = ()) -> tuple[str, dict[str, str]]:
-    """Return who gets the cables, and the file of each interface that any of them knows from elsewhere.
+def _manager(declared: Mapping[str, Mapping[str, str]] | None = None) -> str:
+    """Return who gets the cables; once hadb has written a file, that decides and nobody is asked.
 
     Raises :class:`~hadb_core.errors.Refused` when none of them manages this node's network.
     """
-    ours, which = _own_files(), salt.utils.path.which
+    ours, usable = _own_files(), _usable()
+    if declared is None:
+        declared = {name: {} for name in usable} if any(ours.values()) else _declared()
+    return heartbeat_managers.chosen(usable, ours, declared)
 
-    def others(manager: str, beside: str, pattern: str) -> dict[str, str]:
-        found = sorted(Path(beside).parent.glob(pattern))
-        return {str(file): files.text(file) for file in found if file.is_file() and file not in ours[manager]}
 
-    of_ifupdown = {
-        str(_INTERFACES): files.read(_INTERFACES) or "",
-        **others(IFUPDOWN, heartbeat_ifupdown.PATH, "*"),
-    }
-    declared = {
-        IFUPDOWN: {
-            name: file for file, text in of_ifupdown.items() for name in heartbeat_ifupdown.declared(text)
-        },
-        NETPLAN: {
-            name: file
-            for file, text in others(NETPLAN, heartbeat_networkd.NETPLAN, "*.yaml").items()
-            for name in heartbeat_networkd.declared_by_netplan(salt.utils.yaml.safe_load(text), links)
-        },
-        NETWORKD: {
-            name: file
-            for file, text in others(NETWORKD, heartbeat_networkd.NETWORKD, "*.net[wd]*").items()
-            for name in heartbeat_networkd.declared_by_networkd(text)
-        },
-    }
+def _usable() -> list[str]:
+    which = salt.utils.path.which
     is_usable = {
         IFUPDOWN: _INTERFACES.exists() and which("ifup"),
-        NETPLAN: (declared[NETPLAN] or ours[NETPLAN]) and which("netplan"),
+        NETPLAN: _netplan_files() and which("netplan"),
         NETWORKD: _NETWORKD_AT_BOOT.is_symlink(),
     }
-    usable = [name for name, known in is_usable.items() if known]
-    everywhere = {name: file for manager in usable for name, file in declared[manager].items()}
-    return heartbeat_managers.chosen(usable, ours, declared), everywhere
+    return [name for name, known in is_usable.items() if known]
+
+
+def _declared() -> dict[str, dict[str, str]]:
+    """Return, by manager, where each interface is configured."""
+    usable, own = _usable(), Path(heartbeat_ifupdown.PATH)
+    of_ifupdown = [_INTERFACES, *sorted(own.parent.glob("*"))] if IFUPDOWN in usable else []
+    return {
+        IFUPDOWN: {
+            name: str(file)
+            for file in of_ifupdown
+            if file.is_file() and file != own
+            for name in heartbeat_ifupdown.declared(files.text(file))
+        },
+        NETPLAN: _declared_by_netplan() if NETPLAN in usable else {},
+        NETWORKD: _applied_by_networkd() if NETPLAN in usable or NETWORKD in usable else {},
+    }
+
+
+def _declared_by_netplan() -> dict[str, str]:
+    try:
+        return heartbeat_networkd.declared_by_netplan(_merged_by_netplan())
+    except Refused:
+        # A VLAN of the site on hadb's bond is valid only with hadb's file. Any other fault is raised again.
+        _merged_by_netplan(_netplan_files().get(heartbeat_networkd.NETPLAN, ""))
+        return {}
+
+
+def _netplan_files() -> dict[str, str]:
+    """Return the text of each by its path."""
+    found = (file for top in ("lib", "etc", "run") for file in _ROOT.glob(f"{top}/netplan/*.yaml"))
+    return {f"/{file.relative_to(_ROOT)}": files.text(file) for file in found if file.is_file()}
+
+
+def _merged_by_netplan(ours: str = "") -> Any:
+    """Return what Netplan makes of the site's files, with this text in the place of hadb's."""
+    texts = _netplan_files() | {heartbeat_networkd.NETPLAN: ours}
+    with tempfile.TemporaryDirectory(prefix="hadb-netplan-") as root:
+        for path in filter(texts.get, texts):
+            files.replace(root + path, texts[path], mode=0o600)
+        said = _run(["netplan", "get", f"--root-dir={root}"], answers=(0, 1))
+    # Netplan 1.1 exits with 0 also after an error.
+    if said.code or "Command failed" in said.err:
+        why = " ".join(said.err.replace(root, "").split())
+        raise Refused(f"Netplan does not accept its files: {why}", "correct that; `netplan get` checks it")
+    return salt.utils.yaml.safe_load(said.out)
+
+
+def _applied_by_networkd() -> dict[str, str]:
+    """Return the file that networkd applies to each interface. One that does not run is asked after its start."""
+    if _run(["systemctl", "--quiet", "is-active", "systemd-networkd"], answers=(0, 3, 4)).code:
+        return {}
+    links = _json(["networkctl", "--json=short", "list"])["Interfaces"]
+    return {
+        one["Name"]: one["NetworkFile"]
+        for one in links
+        if one.get("NetworkFile") and one["AdministrativeState"] != "unmanaged"
+    }
 
 
 def _has_address(interface: str) -> bool:

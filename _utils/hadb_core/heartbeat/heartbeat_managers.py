@@ -13,21 +13,36 @@ IFUPDOWN, NETPLAN, NETWORKD = "ifupdown", "Netplan", "systemd-networkd"
 
 
 class Manager(NamedTuple):
-    """How hadb's files for one are written and read back, and how an operator removes a bond."""
+    """How hadb's files for one are written and read back, and how an operator removes a bond.
+
+    unit
+        Returns the file that networkd has to apply to an interface; none where it has to leave them alone.
+    """
 
     render: Callable[[Sequence[Interface]], dict[str, str]]
     parse: Callable[[str], tuple[Interface, ...]]
     remove_bond: str
+    unit: Callable[[str], str] | None = None
 
 
 MANAGERS = {
-    NETPLAN: Manager(heartbeat_networkd.for_netplan, heartbeat_networkd.parse, "ip link delete"),
+    NETPLAN: Manager(
+        heartbeat_networkd.for_netplan,
+        heartbeat_networkd.parse,
+        "ip link delete",
+        heartbeat_networkd.netplan_unit,
+    ),
     IFUPDOWN: Manager(
         lambda interfaces: {heartbeat_ifupdown.PATH: heartbeat_ifupdown.render(interfaces)},
         heartbeat_ifupdown.parse,
         "ifdown --force",
     ),
-    NETWORKD: Manager(heartbeat_networkd.for_networkd, heartbeat_networkd.parse, "ip link delete"),
+    NETWORKD: Manager(
+        heartbeat_networkd.for_networkd,
+        heartbeat_networkd.parse,
+        "ip link delete",
+        heartbeat_networkd.networkd_unit,
+    ),
 }
 
 

@@ -5,20 +5,22 @@ Both keep the addresses without a carrier, as when the peer is off, and while th
 
 from __future__ import annotations
 
-import fnmatch
 import json
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import astuple
+from pathlib import PurePath
 from typing import Any
 
 from hadb_core.heartbeat.heartbeat_wanted import Interface
 
 NETPLAN = "/etc/netplan/90-hadb-heartbeat.yaml"
-# The first file by name that matches an interface is the one that counts.
 NETWORKD = "/etc/systemd/network/05-hadb-heartbeat"
 _HEADER = "# Managed by Salt (hadb, state heartbeat.configured). Changes made here are overwritten.\n"
 _RECORD = "# hadb: "
+_KINDS = ("ethernets", "bonds", "bridges", "vlans", "vrfs")
+# Keys that Netplan merges with hadb's entry, and that do a heartbeat no harm.
+_OF_A_CARD = re.compile(r"match|set-name|macaddress|mtu|optional|renderer|wakeonlan|emit-lldp|.*-offload")
 # A bond's options by their kernel names: the name and the value for Netplan, and the line for networkd.
 _BOND = {
     "mode": ("mode: {}", "Mode={}"),
@@ -57,7 +59,7 @@ def for_networkd(interfaces: Sequence[Interface]) -> dict[str, str]:
 
     def network(name: str, *settings: str) -> None:
         lines = ["[Match]", f"Name={name}", "", "[Link]", "RequiredForOnline=no", "", "[Network]", *settings]
-        found[f"{NETWORKD}-{name}.network"] = _file(interfaces, lines)
+        found[networkd_unit(name)] = _file(interfaces, lines)
 
     for one in interfaces:
         always = (
@@ -87,20 +89,45 @@ def parse(text: str) -> tuple[Interface, ...]:
     )
 
 
-def declared_by_netplan(document: Any, links: Collection[str]) -> Iterator[str]:
-    """Yield the interfaces that somebody else's Netplan file describes; ``links`` are those that a pattern may mean."""
-    network = document.get("network") if isinstance(document, Mapping) else None
-    for kind in (network or {}).values():
-        for name, settings in kind.items() if isinstance(kind, Mapping) else ():
-            said = settings if isinstance(settings, Mapping) else {}
-            yield str(said.get("set-name", name))
-            yield from fnmatch.filter(links, str((said.get("match") or {}).get("name", "")))
+def netplan_unit(interface: str) -> str:
+    """Return the file that Netplan writes for networkd from hadb's entry."""
+    return f"/run/systemd/network/10-netplan-{interface}.network"
 
 
-def declared_by_networkd(text: str) -> Iterator[str]:
-    """Yield the interfaces that somebody else's file names. A pattern does not count: hadb's file comes first."""
-    for names in re.findall(r"^\s*Name\s*=(.*)", text, re.MULTILINE):
-        yield from names.split()
+def networkd_unit(interface: str) -> str:
+    """Return hadb's own file for an interface."""
+    return f"{NETWORKD}-{interface}.network"
+
+
+def declared_by_netplan(merged: Mapping[str, Any] | None) -> dict[str, str]:
+    """Return where the site gives each interface more than a name and settings of the card.
+
+    merged
+        What ``netplan get`` makes of the site's files.
+    """
+    network, found = (merged or {}).get("network") or {}, {}
+    for kind in _KINDS:
+        for entry, settings in network.get(kind, {}).items():
+            keys = [
+                f"{kind}.{entry}.{key}"
+                for key, value in settings.items()
+                if value and not _OF_A_CARD.fullmatch(key)
+            ]
+            if keys:
+                found[str(settings.get("set-name", entry))] = f"Netplan ({', '.join(keys)})"
+            found |= dict.fromkeys(settings.get("interfaces", ()), f"Netplan ({kind}.{entry}.interfaces)")
+    return found
+
+
+def wins(applied: str, ours: str) -> bool:
+    """Return whether the file that networkd applies to an interface stays in force beside hadb's.
+
+    Of those that match, it takes the first by name. A namesake in a directory of higher rank hides hadb's.
+    """
+    theirs, own = PurePath(applied), PurePath(ours)
+    return theirs.name < own.name or (
+        theirs.name == own.name and theirs != own and theirs.is_relative_to("/etc")
+    )
 
 
 def _file(interfaces: Sequence[Interface], lines: Sequence[str]) -> str:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from hadb_core.errors import Refused
-from hadb_core.heartbeat.heartbeat_managers import MANAGERS
+from hadb_core.heartbeat import heartbeat_networkd
+from hadb_core.heartbeat.heartbeat_managers import MANAGERS, NETPLAN
 from hadb_core.heartbeat.heartbeat_wanted import Interface
 from hadb_core.plan import Plan, Step
 
@@ -67,7 +68,8 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
         ``heartbeat.facts``: ``manager`` (of the network), ``files`` (hadb's for it, text by path),
         ``links`` (:func:`read_links`),
         ``default_routes`` (interfaces with a default route), ``declared`` (interface -> the other
-        file that describes it), ``corosync_running``.
+        file that describes it), ``applied`` (interface -> the file that networkd goes by),
+        ``unknown`` (why these two could not be read), ``corosync_running``.
     wanted
         The interfaces, see :func:`hadb_core.heartbeat.heartbeat_wanted.wanted`.
 
@@ -76,7 +78,9 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     """
     manager = MANAGERS[facts["manager"]]
     ours = {one.name: one for text in facts["files"].values() for one in manager.parse(text)}
-    for interface in wanted:
+    rivals = _tolerated_rivals(facts, wanted, ours)
+    unrivalled = [one for one in wanted if one.name not in rivals]
+    for interface in unrivalled:
         _refuse_foreign(facts, interface, ours)
     new = {interface.name: interface for interface in wanted}
     leaving = [old for name, old in ours.items() if old != new.get(name) and _live(facts, old)]
@@ -94,9 +98,38 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
         for path, text in texts.items()
         if facts["files"].get(path) != text
     ]
-    for interface in wanted:
+    for interface in unrivalled:
         steps += _bring_up(facts, interface, again=interface.name in {old.name for old in leaving})
-    return Plan(tuple(steps))
+    remarks = (
+        f"{one}, which can cost the heartbeat its address; remove it there"
+        for some in rivals.values()
+        for one in some
+    )
+    return Plan(tuple(steps), (*remarks, *facts.get("unknown", ())))
+
+
+def _tolerated_rivals(
+    facts: Facts, wanted: Sequence[Interface], ours: Mapping[str, Interface]
+) -> dict[str, list[str]]:
+    """Return what else configures each interface that a running cluster has. Raises Refused for any other one."""
+    rivals = {one.name: found for one in wanted if (found := list(_rivals(facts, one)))}
+    in_use = {one.name for one in wanted if facts["corosync_running"] and ours.get(one.name) == one}
+    if in_the_way := [rival for name, some in rivals.items() if name not in in_use for rival in some]:
+        generate = "netplan generate; " if facts["manager"] == NETPLAN else ""
+        reload = f" and run `{generate}networkctl reload`" if facts.get("applied") else ""
+        raise Refused("; ".join(in_the_way), f"remove it there{reload}, or {_LEFT_ALONE}")
+    return rivals
+
+
+def _rivals(facts: Facts, interface: Interface) -> Iterator[str]:
+    """Yield what else configures an interface or its ports."""
+    unit = MANAGERS[facts["manager"]].unit
+    for name in (interface.name, *interface.ports):
+        applied = facts.get("applied", {}).get(name)
+        if name in facts["declared"]:
+            yield f"{name} is configured in {facts['declared'][name]}"
+        elif applied and (not unit or heartbeat_networkd.wins(applied, unit(name))):
+            yield f"{name} is configured in {applied}"
 
 
 def _bring_up(facts: Facts, interface: Interface, *, again: bool) -> list[Step]:
@@ -149,10 +182,6 @@ def _refuse_foreign(facts: Facts, interface: Interface, ours: Mapping[str, Inter
             raise Refused(
                 f"interface {name} does not exist (there are {', '.join(sorted(set(links) - {'lo'}))})",
                 "correct `hadb:heartbeat:interfaces`, or check the NIC",
-            )
-        if name in facts["declared"]:
-            raise Refused(
-                f"{name} is configured in {facts['declared'][name]}", f"remove it there, or {_LEFT_ALONE}"
             )
         if name in facts["default_routes"]:
             raise Refused(

@@ -36,9 +36,10 @@ class Node:
         self.drop_in.parent.mkdir()
         self.interfaces.write_text("auto lo\niface lo inet loopback\nsource /etc/network/interfaces.d/*\n")
         (self.drop_in.parent / "other").write_text("auto eth7\niface eth7 inet dhcp\n")
-        self.netplan, self.networkd = tmp_path / "netplan", tmp_path / "network"
+        self.netplan, self.networkd = tmp_path / "etc/netplan", tmp_path / "network"
         for directory in (self.netplan, self.networkd):
-            directory.mkdir()
+            directory.mkdir(parents=True)
+        monkeypatch.setattr(self.module, "_ROOT", tmp_path)
         monkeypatch.setattr(self.module.heartbeat_networkd, "NETPLAN", str(self.netplan / "90-hadb.yaml"))
         monkeypatch.setattr(self.module.heartbeat_networkd, "NETWORKD", str(self.networkd / "05-hadb"))
         monkeypatch.setattr(self.module, "_NETWORKD_AT_BOOT", tmp_path / "enabled")
@@ -49,7 +50,7 @@ class Node:
 
     def run_all(self, argv: list[str], **_: Any) -> dict[str, Any]:
         self.ran.append(" ".join(Path(word).name if word.startswith("/sbin/") else word for word in argv))
-        code, out = self.answers.get(self.ran[-1], (0, ""))
+        code, out = self.answers.get(self.ran[-1].partition(" --root-dir")[0], (0, ""))
         return {"retcode": code, "stdout": out, "stderr": ""}
 
 
@@ -183,17 +184,19 @@ def test_the_cables_go_to_what_configures_the_other_interfaces_and_then_stay_the
     (node.drop_in.parent / "other").unlink()
     assert node.module.facts()["manager"] == "ifupdown"
     (tmp_path / "enabled").symlink_to("/nowhere")
-    (node.networkd / "10-lan.network").write_text("[Match]\nName=eth0 eth5\n")
+    link = {
+        "Name": "eth5",
+        "NetworkFile": "/etc/systemd/network/10-lan.network",
+        "AdministrativeState": "configured",
+    }
+    node.answers["networkctl --json=short list"] = (0, json.dumps({"Interfaces": [link]}))
     assert node.module.facts()["manager"] == "systemd-networkd"
-    (node.netplan / "50-cloud-init.yaml").write_text(
-        "network: {version: 2, ethernets: {all: {match: {name: vec*}}}}"
-    )
+    site = "network: {version: 2, ethernets: {vec1: {dhcp4: true, mtu: 9000}}}"
+    (node.netplan / "50-cloud-init.yaml").write_text(site)
+    node.answers["netplan get"] = (0, site)
     facts = node.module.facts()
-    assert facts["manager"] == "Netplan"
-    assert [Path(facts["declared"][name]).name for name in ("vec1", "eth5")] == [
-        "50-cloud-init.yaml",
-        "10-lan.network",
-    ]
+    assert (facts["manager"], facts["declared"]["vec1"]) == ("Netplan", "Netplan (ethernets.vec1.dhcp4)")
+    assert facts["applied"] == {"eth5": link["NetworkFile"]}
     node.drop_in.write_text("auto vec1\n")
     assert node.module.facts()["manager"] == "ifupdown"
 
@@ -210,3 +213,12 @@ def test_netplan_reads_its_file_before_it_counts_and_is_never_applied(node):
     ]  # fmt: skip
     node.module.write_file(str(ours), "")
     assert not ours.exists()
+
+
+def test_a_file_that_netplan_refuses_stops_a_build_but_no_running_cluster(node):
+    (node.netplan / "90-hadb.yaml").write_text("network: {version: 2}")
+    node.answers["netplan get"] = (1, "")
+    with pytest.raises(Refused, match="Netplan does not accept"):
+        node.module.facts()
+    node.module.__salt__["corosync.running"] = lambda: True
+    assert "Netplan does not accept" in node.module.facts()["unknown"][0]

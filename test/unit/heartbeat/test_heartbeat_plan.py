@@ -628,3 +628,13 @@ def test_netplan_gets_a_bond_in_its_own_words() -> None:
         ["172.16.1.1/24"],
         True,
     )
+
+
+def test_a_file_that_comes_to_a_running_cluster_is_a_remark_and_the_other_cable_is_repaired():
+    node = Node()
+    converge(node, as_links())
+    node.corosync_running, node.applied = True, {"vec1": "/etc/systemd/network/00-lan.network"}
+    node.links["vec1"]["addresses"] = node.links["vec2"]["addresses"] = []
+    found = plan(node.facts(), as_links())
+    assert [step.args for step in found.steps] == [{"interface": "vec2"}]
+    assert "00-lan.network" in found.remarks[0]
