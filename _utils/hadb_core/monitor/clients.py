@@ -26,7 +26,7 @@ from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
 from hadb_core.monitor.relay import Relay, successors
 from hadb_core.notices import TOLD
-from hadb_core.port import instance
+from hadb_core.port import instance, sockets
 
 # A private attribute: this monitor has a relay, which that of release 1.1 has not.
 ATTRIBUTE = "hadb-relay"
@@ -84,7 +84,9 @@ class Clients:
     def run(self) -> None:
         """Follow each server that runs on this node."""
         while True:
-            if (server := self._node.server()) and not _clients_wait(self._node):
+            server = self._node.server()
+            # MySQL starts before the VIPs, and the answer to a tickle has to reach this node.
+            if server and not _clients_wait(self._node) and any(map(sockets.is_local, self._vips)):
                 self._follow(server)
             self._known, self.relay.saved_at = None, 0
             time.sleep(_IDLE_INTERVAL)

@@ -13,6 +13,7 @@ from hadb_core.effects import server_paths
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor import commits
+from hadb_core.monitor.logs import Logs
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.session import Session
 from hadb_core.notices import TOLD
@@ -35,7 +36,7 @@ class Server:
         self.release = ""
         self._node = node
         self._session = Session(node.database["socket"])
-        self._commits = commits.Commits()
+        self._commits, self._logs = commits.Commits(), Logs()
         self._findings: list[Finding] = []
         self._misplaced: list[db_paths.Use] | None = None
         self._known = 0
@@ -66,7 +67,7 @@ class Server:
         self._next_probe = self._node.now + _INTERVAL
         self._next_dump = self._node.now + _FIRST_DUMP
         self._known, self._findings, self.release = server, [], ""
-        self._commits, self._misplaced = commits.Commits(), None
+        self._commits, self._logs, self._misplaced = commits.Commits(), Logs(), None
         self._session.close()
 
     def _answers(self) -> bool:
@@ -89,6 +90,7 @@ class Server:
         stall = self._commits.look(node.now, sample, processes)
         if node.now >= self._next_dump:
             self._save_hot_pages()
+        self._logs.reopen_rotated(self._session)
         if self._misplaced is None:
             self._misplaced = self._off_volume()
         # The one connection above the limit is for the resource agent and for an administrator.

@@ -73,7 +73,7 @@ def _twice(document: Document) -> dict[str, str]:
 
 
 def address_constraints(document: Document) -> list[ET.Element]:
-    """Return what binds each address to the group: the same node, and there first where both start.
+    """Return what binds each address to the group: the same node, and an order where both start.
 
     The order is optional: it counts only where address and server start or stop together. A mandatory one would restart the server
     whenever an address is set again or comes new.
@@ -85,10 +85,17 @@ def address_constraints(document: Document) -> list[ET.Element]:
         together, before, leaves = bindings(name)
         found.append(ET.Element("rsc_colocation", {"id": together, "rsc": name, "with-rsc": GROUP, "score": "INFINITY"}))
         order = {"first": name, "then": SERVER, "kind": "Optional", **({} if _stock(document) else {"symmetrical": "false"})}
-        found.append(ET.Element("rsc_order", {"id": before, **order}))
+        turned = {"first": SERVER, "then": name} if _starts_before_addresses(document) else {}
+        found.append(ET.Element("rsc_order", {"id": before, **order, **turned}))
         if not _stock(document):
             found.append(ET.Element("rsc_order", {"id": leaves, **order, "first-action": "stop", "then-action": "stop"}))
     return found
+
+
+def _starts_before_addresses(document: Document) -> bool:
+    """MySQL cannot inherit a held port. A VIP without a server refuses clients; with no VIP they repeat their SYN."""
+    database = document["database"]
+    return database.get("flavour") == "mysql" and database.get("bind_address") in ("0.0.0.0", "::", "*") and not _stock(document)
 
 
 def bindings(name: str) -> tuple[str, str, str]:

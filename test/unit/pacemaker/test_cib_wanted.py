@@ -377,3 +377,18 @@ def test_every_fault_of_properties_and_operations_is_told() -> None:
             "hadb:pacemaker:operations:vip:stop-0: has the same interval as stop. Pacemaker runs only one stop for each interval: choose another",
         )
     )
+
+
+@pytest.mark.parametrize(
+    ("flavour", "address", "first"),
+    [
+        ("mariadb", "0.0.0.0", "vip-nova"),
+        ("mysql", "0.0.0.0", "db-server"),
+        ("mysql", "10.20.0.50", "vip-nova"),
+    ],
+)
+def test_mysql_starts_before_the_vips_unless_it_binds_to_one(flavour, address, first):
+    site = document(AGENT_SETS["hadb"])
+    site["database"] = {**site["database"], "flavour": flavour, "bind_address": address}
+    assert by_id(wanted(site), "ord-vip-nova").get("first") == first
+    assert by_id(wanted(site), "ord-stop-vip-nova").get("first") == "vip-nova"
