@@ -35,6 +35,7 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
         The server's local socket.
 
     ``{"faults": [sentence, ...], "outdated": [path, ...], "reload": whether a running server has older ones}``,
+    ``warnings`` where only strict clients would refuse it,
     and ``exposed``, a file that everybody can read, where a release before 1.1 has copied a key there.
 
     CLI Example:
@@ -54,8 +55,10 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
     outdated = [path for path, text in material.files.items() if files.read(path) != text]
     read = max(files.changed(socket), files.changed(_LOADED))
     is_newer = bool(outdated) or max(map(files.changed, material.files)) > read
+    warnings = db_tls.warnings(material, names)
     return {
         "faults": db_tls.faults(material, names),
+        **({"warnings": warnings} if warnings else {}),
         "outdated": outdated,
         "reload": is_newer and _uses_them(socket),
         **({"exposed": db_tls.CA} if pem.keys(files.read(db_tls.CA) or "") else {}),

@@ -135,6 +135,7 @@ def _system(settings: Settings) -> dict[str, Any]:
         "neighbours": _at_vips([vip["address"] for vip in settings["vips"].values()], links),
         "ids": _ids(settings["database"]["user"]),
         "cables": __salt__["heartbeat.check"](settings),
+        "certificate_warnings": _tls(settings).get("warnings", []),
         **_firewall(settings),
         "peer_port": _peer_port(settings),
         "os": [__grains__.get("os", ""), str(__grains__.get("osmajorrelease", ""))],
@@ -300,10 +301,12 @@ def _reservations(settings: Settings) -> dict[str, Any]:
 
 
 def _settings(settings: Settings) -> list[str]:
-    found: list[str] = __salt__["dbtrial.of_pillar"](settings)
-    if "tls" in settings["database"]:
-        found += __salt__["dbtls.status"](db_tls.names(settings), settings["database"]["socket"])["faults"]
-    return found
+    return [*__salt__["dbtrial.of_pillar"](settings), *_tls(settings).get("faults", ())]
+
+
+def _tls(settings: Settings) -> Mapping[str, Any]:
+    database = settings["database"]
+    return __salt__["dbtls.status"](db_tls.names(settings), database["socket"]) if "tls" in database else {}
 
 
 def _configuration(settings: Settings) -> list[dict[str, str]]:

@@ -176,13 +176,7 @@ def vgcreate(vg, wwids, multipath=True):
         raise Refused("this node has no system ID, so nothing would keep the other node from using the group",
                       "apply hadb.storage.lvm first (global/system_id_source)")
     devices = _partition_devices(wwids, vg, Stage.PV, multipath=multipath)
-    _lvm("vgcreate", *_no_autoactivation(), vg, *devices)
-
-
-def _no_autoactivation():
-    if lvm_report.knows_autoactivation(_lvm("lvm", "version").out):
-        return ["--setautoactivation", "n"]
-    return []
+    _lvm("vgcreate", "--setautoactivation", "n", vg, *devices)
 
 
 def vgextend(vg, wwids, multipath=True):

@@ -9,16 +9,15 @@ from pathlib import Path
 import salt.utils.path
 
 from hadb_core import MANAGED, files
-from hadb_core.effects import block, places
+from hadb_core.effects import block, multipath_trial, places
 from hadb_core.effects.arrival import outstanding
-from hadb_core.errors import CommandFailed, HadbError, NotStarted, Refused
+from hadb_core.errors import CommandFailed, NotStarted, Refused
 from hadb_core.process import runner
 from hadb_core.storage import (
     block_devices,
     lvm_config,
     lvm_report,
     multipath_carried,
-    multipath_site,
     reservation,
 )
 
@@ -26,9 +25,6 @@ __virtualname__ = "hastorage"
 
 _BOOT = "/boot"
 _MODULES = "/lib/modules"
-_DROP_INS = "/etc/multipath/conf.d"
-# Shows multipath a new file in the place of the old one, in a mount namespace of its own: it has no option for that.
-_TRIAL = 'mount --bind "$1" "$2" && exec multipath -t'
 # s that multipathd may take for a new map: it reads the device, then udev makes the node. Measured in the lab
 # under load: 1 to 5; after that it is asked to look at all devices again.
 _MAP_PATIENCE = 5
@@ -96,7 +92,7 @@ def outdated_initramfs(path, changing=False):
     """
     Internal. Return the initramfs images that do not hold a file as it is: those older than it.
 
-    An empty list also where there is no initramfs-tools or no kernel.
+    An empty list also where there is neither initramfs-tools nor dracut, or no kernel.
 
     path
         The file.
@@ -109,7 +105,7 @@ def outdated_initramfs(path, changing=False):
 
         salt '*' hastorage.outdated_initramfs /etc/lvm/lvmlocal.conf
     """
-    if salt.utils.path.which("update-initramfs") is None:
+    if not any(map(salt.utils.path.which, ("update-initramfs", "dracut"))):
         return []
     # Beside the images of kernels lie backups (.bak, .old-dkms), which would be overwritten or fail.
     images = [image for image in sorted(Path(_BOOT).glob("initrd.img-*")) if Path(_MODULES, _kernel_of(image)).is_dir()]
@@ -135,7 +131,9 @@ def update_initramfs(images):
         salt '*' hastorage.update_initramfs '[/boot/initrd.img-6.12.48]'
     """
     for image in images:
-        _run("update-initramfs", "-u", "-k", _kernel_of(image), timeout=_INITRAMFS_TIMEOUT)
+        # Debian 12's dracut has no update-initramfs.
+        how = ("update-initramfs", "-u", "-k") if salt.utils.path.which("update-initramfs") else ("dracut", "--force", image)
+        _run(*how, _kernel_of(image), timeout=_INITRAMFS_TIMEOUT)
 
 
 def lvm_site(path="/etc/lvm/lvm.conf"):
@@ -157,8 +155,7 @@ def lvm_site(path="/etc/lvm/lvm.conf"):
     """
     if salt.utils.path.which("lvmconfig") is None:
         return {"lists": {}, "devices_file": True}
-    # Both came with LVM 2.03.12.
-    knows = lvm_report.knows_autoactivation(_run("lvm", "version", env=lvm_report.ENV).out)
+    knows = block.is_lvm_able(__salt__["cmd.run_all"])
     return {"lists": block.lvm_lists(__salt__["cmd.run_all"], path), "devices_file": knows}
 
 
@@ -190,15 +187,17 @@ def write_lvmlocal(path, content):
     files.replace(path, content)
 
 
-def check_multipath_conf(path, content):
+def check_multipath_conf(path, content, carried=""):
     """
     Internal. Ask multipath what it would make of a new multipath.conf, together with the site's files in /etc/multipath/conf.d.
 
     Nothing is changed. ``Refused`` when multipath complains about the file, or when another file overrules what the
-    cluster depends on. Says nothing where there is no such file or no multipath-tools yet.
+    cluster depends on. Says nothing where there is no multipath-tools yet.
 
     path, content
         ``/etc/multipath.conf`` and all that it would hold.
+    carried
+        As for ``write_multipath_conf``.
 
     CLI Example:
 
@@ -206,14 +205,7 @@ def check_multipath_conf(path, content):
 
         salt '*' hastorage.check_multipath_conf /etc/multipath.conf 'defaults {}'
     """
-    if salt.utils.path.which("multipath") is None or not Path(path).exists():
-        return
-    with tempfile.NamedTemporaryFile("w", encoding="utf-8", prefix="hadb-multipath-") as draft:
-        draft.write(content)
-        draft.flush()
-        said = _run("unshare", "--mount", "sh", "-c", _TRIAL, "sh", draft.name, path)
-    drop_ins = {str(one): files.read(one) or "" for one in Path(_DROP_INS).glob("*.conf")}
-    multipath_site.check(said.err, said.out, str(path), content, drop_ins)
+    multipath_trial.check(__salt__["cmd.run_all"], content, carried)
 
 
 def write_multipath_conf(path, content, carried=""):
@@ -231,21 +223,9 @@ def write_multipath_conf(path, content, carried=""):
 
         salt '*' hastorage.write_multipath_conf /etc/multipath.conf 'defaults {}'
     """
-    first, drop_in = files.read(path) is None, files.read(multipath_carried.PATH)
-    if first:
-        files.replace(path, "")  # the trial needs something in whose place to show the new one
+    check_multipath_conf(path, content, carried)
     if carried:
         files.replace(multipath_carried.PATH, carried)
-    try:
-        check_multipath_conf(path, content)
-    except HadbError:
-        if carried and drop_in is None:
-            Path(multipath_carried.PATH).unlink()
-        elif carried:
-            files.replace(multipath_carried.PATH, drop_in)
-        if first:
-            Path(path).unlink()
-        raise
     files.keep(path, MANAGED)
     files.replace(path, content)
     if __salt__["service.status"]("multipathd"):
@@ -325,5 +305,5 @@ def _why_no_map(wwid):
 
 
 def _without_map(wwids):
-    having = {lun["wwid"] for lun in __salt__["halvm.paths"](wwids) if lun["multipath"]}
+    having = {lun["wwid"] for lun in __salt__["halvm.paths"](wwids) if lun["multipath"] == lun["wwid"]}
     return [wwid for wwid in wwids if wwid not in having]

@@ -60,7 +60,7 @@ def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) 
                 f"{found['exposed']} had a private key that every account could read: get a new key."
             )
         # One that has expired where it is must not keep the node from other repairs.
-        return Plan(tuple(steps), (*found["faults"], *dict.fromkeys(exposed)))
+        return Plan(tuple(steps), (*found["faults"], *found.get("warnings", ()), *dict.fromkeys(exposed)))
 
     return converge(
         name,

@@ -8,7 +8,7 @@ import socket
 
 import salt.utils.path
 
-from hadb_core import MANAGED
+from hadb_core import MANAGED, resources
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan, Step
 from hadb_core.storage import (
@@ -16,6 +16,7 @@ from hadb_core.storage import (
     lvm_site,
     multipath_carried,
     multipath_config,
+    multipath_site,
     reservation,
     storage_volume,
 )
@@ -23,8 +24,8 @@ from hadb_core.storage import (
 __virtualname__ = "hastorage"
 
 _LVMLOCAL = "/etc/lvm/lvmlocal.conf"
-_MULTIPATH_CONF = "/etc/multipath.conf"
-# Only with multipath-tools-boot is multipath.conf part of the initramfs.
+_MULTIPATH_CONF = multipath_config.PATH
+# initramfs-tools copies multipath.conf only with multipath-tools-boot.
 _MULTIPATH_HOOK = "/usr/share/initramfs-tools/hooks/multipath"
 
 
@@ -67,16 +68,7 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         if others := multipath_config.others(nodes, wwids):
             found = __salt__["halvm.luns"](list(others))
             multipath_config.check_left_out(multipath_config.left_out(nodes, wwids, found), found)
-        content = multipath_config.render(wwids, settings, key)
-        # Also when nothing changes: files of the site that overrule this one can come at any time.
-        __salt__["hastorage.check_multipath_conf"](_MULTIPATH_CONF, content)
-        steps = _file_steps(_MULTIPATH_CONF, content, "write_multipath_conf",
-                            initramfs=__salt__["hastorage.text"](_MULTIPATH_HOOK) is not None)
-        theirs = __salt__["hastorage.text"](_MULTIPATH_CONF) or ""
-        remarks = []
-        if not theirs.startswith(MANAGED) and (carried := multipath_carried.carried(theirs, shared)):
-            steps[0] = dataclasses.replace(steps[0], args={**steps[0].args, "carried": carried})
-            remarks.append(f"the site's own settings in {_MULTIPATH_CONF} move to {multipath_carried.PATH}")
+        steps, remarks = _multipath_conf_steps(multipath_config.render(shared, settings, key), shared)
         # On a blank node the package starts and enables it.
         if salt.utils.path.which("multipathd") and not (
             __salt__["hadb_unit.well"]("multipathd", running=True)
@@ -85,14 +77,38 @@ def multipath_configured(name, luns, settings, cluster_name=""):
             steps.append(Step("start_multipathd", "service multipathd", "stopped or disabled", "running and enabled"))
         seen = __salt__["halvm.paths"](shared)
         steps += [
-            Step("make_map", f"LUN {lun['wwid']} multipath map", None, f"/dev/mapper/{lun['wwid']}",
+            Step("make_map", f"LUN {lun['wwid']} multipath map", lun["multipath"], f"/dev/mapper/{lun['wwid']}",
                  {"wwid": lun["wwid"]}, each="wwid")
-            for lun in seen if not lun["multipath"]
+            for lun in seen if not lun["multipath"] or (steps and lun["multipath"] != lun["wwid"])
         ]
         unseen = sorted(set(shared) - {lun["wwid"] for lun in seen})
         return Plan(tuple(steps), (*remarks, *(f"this node does not see LUN {wwid}" for wwid in unseen)))
 
     return _converge(name, plan, "The shared LUNs have their multipath maps")
+
+
+def _multipath_conf_steps(content: str, shared: list[str]) -> tuple[list[Step], list[str]]:
+    """Return the steps for multipath.conf, and remarks."""
+    present = __salt__["hastorage.text"](_MULTIPATH_CONF) or ""
+    carried = multipath_carried.carried(present, shared)
+    try:
+        # Also when nothing changes: files of the site that overrule this one can come at any time.
+        __salt__["hastorage.check_multipath_conf"](_MULTIPATH_CONF, content, carried)
+    except multipath_site.Overruled as overruled:
+        if not (present.startswith(MANAGED) and _is_built()):
+            raise
+        # With a new file, multipathd would put those of the site in force too.
+        return [], [f"{_MULTIPATH_CONF} is left as it is: {overruled}"]
+    is_copied = __salt__["hastorage.text"](_MULTIPATH_HOOK) is not None or salt.utils.path.which("dracut")
+    steps = _file_steps(_MULTIPATH_CONF, content, "write_multipath_conf", initramfs=is_copied)
+    if not carried:
+        return steps, []
+    steps[0] = dataclasses.replace(steps[0], args={**steps[0].args, "carried": carried})
+    return steps, [f"the site's own settings in {_MULTIPATH_CONF} move to {multipath_carried.PATH}"]
+
+
+def _is_built() -> bool:
+    return f'"{resources.VOLUME}"' in (__salt__["hastorage.text"](resources.CIB_FILE) or "")
 
 
 def _key(cluster_name, wwids):
@@ -134,6 +150,8 @@ def lvm_configured(name, vg, luns, multipath=True, auto_activation_volume_list=(
         in_use = {other: lvs for other, lvs in __salt__["halvm.vgs_in_use"]().items() if other != vg}
         lvm_config.check_lists(volume_list, auto_activation_volume_list, in_use, vg)
         site, wwids = __salt__["hastorage.lvm_site"](), [lun["wwid"] for lun in luns] if multipath else []
+        if not site["devices_file"] and not _is_built():
+            raise lvm_site.too_old()
         lvm_site.check(site["lists"], wwids, vg)
         content = lvm_config.render(wwids, auto_activation_volume_list, site["lists"].get("devices/global_filter", ()),
                                     site["devices_file"])

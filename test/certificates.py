@@ -27,8 +27,14 @@ class Issued(NamedTuple):
         return self.private.private_bytes(*how).decode()
 
 
-def issue(subject: str, by: Issued | None = None, names: tuple[str, ...] = (), days: int = 90) -> Issued:
-    """Return a server's certificate, or without ``names`` a CA's."""
+def issue(
+    subject: str,
+    by: Issued | None = None,
+    names: tuple[str, ...] = (),
+    days: int = 90,
+    without: type | None = None,
+) -> Issued:
+    """Return a server's certificate, or without ``names`` a CA's; ``without`` is an extension that it lacks."""
     key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string(f"CN={subject}")
     now, signer = datetime.datetime.now(datetime.timezone.utc), by.private if by else key
     draft = x509.CertificateBuilder(
@@ -39,6 +45,13 @@ def issue(subject: str, by: Issued | None = None, names: tuple[str, ...] = (), d
         draft = draft.add_extension(
             x509.SubjectAlternativeName([_name(one) for one in names]), critical=False
         )
+    for extension in (
+        x509.KeyUsage(True, False, False, False, False, not names, not names, False, False),
+        x509.SubjectKeyIdentifier.from_public_key(key.public_key()),
+        x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()),
+    ):
+        if type(extension) is not without:
+            draft = draft.add_extension(extension, critical=False)
     return Issued(draft.sign(signer, hashes.SHA256()), key)
 
 

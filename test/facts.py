@@ -32,6 +32,7 @@ def system(node: str, **other: Any) -> dict[str, Any]:
         "neighbours": {"10.20.0.50": None, "10.20.0.51": None},
         "ids": {"user": dict(free), "group": dict(free)},
         "cables": [],
+        "certificate_warnings": [],
         "firewall": {},
         "unread_firewall": "",
         "peer_port": "",

@@ -27,3 +27,13 @@ hadb keeps needrestart from restarting cluster and database:
     - dir_mode: '0755'
     - require:
       - hadb: hadb pillar is valid
+
+hadb keeps unattended upgrades from cluster and database:
+  file.managed:
+    - name: /etc/apt/apt.conf.d/99zz-hadb
+    - source: salt://hadb/files/unattended-upgrades.conf
+    - mode: '0644'
+    - user: root
+    - group: root
+    - require:
+      - hadb: hadb pillar is valid

@@ -10,6 +10,17 @@ include:
 {% set luns = hadb.storage.luns | list %}
 {% for wwid in of_sbd %}{% do luns.append({"wwid": wwid}) %}{% endfor %}
 
+hadb initramfs gets the site's multipath settings:
+  file.managed:
+    - name: /etc/initramfs-tools/hooks/hadb-multipath
+    - source: salt://hadb/files/initramfs-hook
+    - mode: '0755'
+    - user: root
+    - group: root
+    - makedirs: True
+    - require:
+      - hadb: hadb pillar is valid
+
 hadb multipath is configured:
   hastorage.multipath_configured:
     - luns: {{ luns | json }}
@@ -19,6 +30,7 @@ hadb multipath is configured:
 {% endif %}
     - require:
       - sls: hadb.package
+      - file: hadb initramfs gets the site's multipath settings
 {% else %}
 
 hadb multipath is configured:

@@ -182,6 +182,8 @@ def test_everything_that_is_installed_is_taken_away_again(minion):
     }
     gone = {one["name"] for one in known.cmd("state.show_low_sls", "hadb.removed") if one["fun"] == "absent"}
     assert len(files) > 15
+    # It stays with multipath's settings, which a boot LUN may need.
+    files.remove("/etc/initramfs-tools/hooks/hadb-multipath")
     assert {name for name in files if not any(f"{name}/".startswith(f"{place}/") for place in gone)} == set()
 
 

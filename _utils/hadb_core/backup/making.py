@@ -86,7 +86,7 @@ def make(
         manifest.write(draft, about)
         run(run_all, ["sync", "--file-system", str(draft)], timeout=None)
         name = _named(draft, began)
-        run(run_all, ["sync", str(catalog.directory)], timeout=None)
+        run(run_all, ["sync", "--file-system", str(catalog.directory)], timeout=None)
     except manifest.Damaged as damage:
         raise HadbError(f"the copy is not a valid backup: {damage}") from None
     finally:

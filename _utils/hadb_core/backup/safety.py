@@ -49,7 +49,7 @@ def keep(run_all: RunAll, dump: dumps.Dump, directory: Path, folders: Iterable[P
         copies.rename(target.with_suffix(_FILES))
     run(run_all, ["sync", "--file-system", str(dump.path)], timeout=None)
     dump.path.rename(target)
-    run(run_all, ["sync", str(directory)], timeout=None)
+    run(run_all, ["sync", "--file-system", str(directory)], timeout=None)
     return target
 
 

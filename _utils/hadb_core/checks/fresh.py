@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import Any
 
 from hadb_core import files, notices, resources, timeouts
-from hadb_core.checks import run, table
+from hadb_core.checks import host, run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
@@ -58,7 +58,7 @@ def findings(
 
 
 def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str]]:
-    """Return the timeouts that a new cluster's paths would outlast. One that has its volume is only warned."""
+    """Return why this host cannot take a new cluster. One that has its volume is only warned."""
     storage, cib = document["storage"], files.read(resources.CIB_FILE)
     if cib and resources.owns_volume(cib, storage["vg"], storage["filesystem"]["mount_point"]):
         return []
@@ -68,7 +68,10 @@ def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str
     found = timeouts.violated(
         timeouts.OF_VOLUME, timeouts.of_pillar(document)._replace(path_failover=seconds)
     )
-    return [{"found": one.found, "remedy": one.remedy} for one in found]
+    return [{"found": one.found, "remedy": one.remedy} for one in found] + [
+        {"found": f"on {socket.gethostname()}, {one.reason}", "remedy": one.remedy}
+        for one in host.refusals(run_all, document)
+    ]
 
 
 def _probed(here: Node) -> list[Finding]:

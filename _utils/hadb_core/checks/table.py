@@ -9,7 +9,7 @@ import enum
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
-from hadb_core.checks import heartbeat, network, pacemaker, sbd, server, storage
+from hadb_core.checks import heartbeat, host, network, pacemaker, sbd, server, storage
 from hadb_core.checks.node import Node
 from hadb_core.findings import DOWN, ERROR, WARNING, Finding
 
@@ -152,6 +152,9 @@ CHECKS = (
     Check("operation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("reservation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("buffer-pool-small", WARNING, ACTIVE, By.VERIFY, server.buffer_pool),
+    Check("multipath-overruled", WARNING, BOTH, By.VERIFY, host.multipath),
+    Check("lvm-old", WARNING, BOTH, By.VERIFY, host.lvm),
+    Check("updates-waiting", WARNING, BOTH, By.VERIFY, host.updates),
     Check("one-fencing-level", WARNING, BOTH, By.VERIFY),
     Check("bmc-address", WARNING, BOTH, By.VERIFY),
     # These log in with the pillar's passwords, which only Salt has. A BMC that fails is a fence-device in the status.

@@ -68,6 +68,22 @@ def faults(material: Material, wanted: Sequence[str]) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+def warnings(material: Material, wanted: Sequence[str]) -> list[str]:
+    """Return why a strict client would refuse what has no :func:`faults`."""
+    client, server = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    client.verify_flags |= ssl.VERIFY_X509_STRICT
+    if not wanted or faults(material, wanted) or [*_trust(client, material.ca), *_present(server, material)]:
+        return []
+    try:
+        _shake_hands(client, server, wanted[0])
+    except ssl.SSLCertVerificationError as error:
+        return [
+            f"{WHERE}: strict clients, such as PyMySQL on Python 3.13, refuse it ({error.verify_message}); "
+            "issue it again with the extensions of docs/howto/tls.md"
+        ]
+    return []
+
+
 def _trust(client: ssl.SSLContext, ca: str) -> Iterator[str]:
     try:
         client.load_verify_locations(cadata="".join(pem.certificates(ca)))

@@ -86,6 +86,12 @@ def lvm_lists(run_all: RunAll, path: str = "/etc/lvm/lvm.conf") -> dict[str, lis
     return lvm_site.parse(said)
 
 
+def is_lvm_able(run_all: RunAll) -> bool:
+    """Return whether LVM can keep a volume group inactive at boot, and knows devices files. Both came with 2.03.12."""
+    said = run(run_all, ["lvm", "vgcreate", "--longhelp"], env=lvm_report.ENV).out
+    return "--setautoactivation" in said and "--devicesfile" in said
+
+
 def device(link: str) -> Path | None:
     """Return the directory in sysfs of the device that a link below ``/dev`` leads to, if it exists."""
     return BLOCK / (DEV / link).resolve().name if (DEV / link).exists() else None

@@ -18,7 +18,7 @@ from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, u
 from hadb_core.orch import firewall
 from hadb_core.pillar import interfaces
 from hadb_core.pillar.document import digest, peer_of
-from hadb_core.storage import reservation, sbd, sbd_plan
+from hadb_core.storage import multipath_config, reservation, sbd, sbd_plan
 from hadb_core.storage.block_lun import stage
 from hadb_core.storage.storage_plan import staying
 
@@ -63,6 +63,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _ids,
         _same_luns,
         _lun_contents,
+        _other_luns,
         _bmcs,
         _reserved,
         _sbd,
@@ -91,6 +92,8 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     found = [f"{key}: is still the example value, which is public; write a secret of your own" for key in examples]
     found += db_paths.remarks(db_config.wanted(document), document["storage"]["filesystem"]["mount_point"])
     found += _misspelt_repository(document, told.values(), in_use=True)
+    found += dict.fromkeys(one for system in told.values() for one in system.get("certificate_warnings", ()))
+    found += [f"{node}: {one['found']}" for node, system in told.items() for one in system.get("cables", ()) if one.get("warning")]
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
         f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
@@ -164,7 +167,8 @@ def _releases(document: Document, facts: Facts) -> Iterator[Finding]:
         # A pair that has gone on to a later release has its packages.
         is_settled = system.get("has_own_packages") or system.get("paths")
         if name == "Ubuntu" and release not in UBUNTU and not is_settled:
-            known = ", ".join(f"{one}.04" for one in UBUNTU)
+            # The LVM of 22.04 is too old.
+            known = ", ".join(f"{one}.04" for one in UBUNTU[1:])
             remedy = f"install one of {known}, or write the names under hadb:packages"
             yield Finding(node, "packages", "", f"hadb does not know the package names of Ubuntu {release}", remedy)
 
@@ -194,7 +198,7 @@ def _interfaces(document: Document, facts: Facts) -> Iterator[Finding]:
                     f"correct {path} or the node's network; if only this node names it differently, write `interfaces: {{{name}: ...}}` under hadb:nodes:{node}",
                 )
         if known.keys() >= set(words.values()):
-            for fault in system.get("cables", ()):
+            for fault in (one for one in system.get("cables", ()) if not one.get("warning")):
                 yield Finding(node, "network", "heartbeat interfaces that can be configured", fault["found"], fault["remedy"])
         for name, vip in document["vips"].items():
             address, here = ipaddress.ip_address(vip["address"]), known.get(words[vip["interface"]], [])
@@ -339,6 +343,19 @@ def _lun_contents(document: Document, facts: Facts) -> Iterator[Finding]:
                     yield Finding(
                         node, "storage", f"{lun['wwid']} blank, or ours", refused.reason, refused.remedy
                     )
+
+
+def _other_luns(document: Document, facts: Facts) -> Iterator[Finding]:
+    """A LUN of the host's own keeps its map."""
+    multipath = document["storage"]["multipath"]
+    listed = {*multipath_config.shared(document), *multipath["extra_wwids"]}
+    for node, system in _systems(facts):
+        luns = facts[node].get("luns", []) if multipath["manage"] and not system.get("paths") else []
+        used = [lun["wwid"] for lun in luns if lun["multipath"] and lun["signatures"] and lun["wwid"] not in listed]
+        try:
+            multipath_config.check_left_out(used, luns)
+        except Refused as refused:
+            yield Finding(node, "storage", "", refused.reason, refused.remedy)
 
 
 def _bmcs(document: Document, facts: Facts) -> Iterator[Finding]:

@@ -12,9 +12,6 @@ from hadb_core.process import Result
 
 _SYSTEM_ID = re.compile(r"^\s*system ID:[ \t]*(\S*)\s*$", re.MULTILINE)
 _RANGE = re.compile(r"(?P<device>\S+):(?P<first>\d+)-(?P<last>\d+)")
-_VERSION = re.compile(r"LVM version:\s+(\d+)\.(\d+)\.(\d+)")
-# lvm2's WHATS_NEW 2.03.12: "Add autoactivation property to VG and LV".
-_AUTOACTIVATION_SINCE = (2, 3, 12)
 
 # LVM complains on stderr about descriptors that a minion left open; it is not an error.
 ENV = {"LVM_SUPPRESS_FD_WARNINGS": "1"}
@@ -53,8 +50,8 @@ def _group(section: Mapping[str, Any]) -> dict[str, Any]:
         "name": vg["vg_name"], "uuid": vg["vg_uuid"], "system_id": vg["vg_systemid"], "size": int(vg["vg_size"]),
         "free": int(vg["vg_free"]), "extent_size": int(vg["vg_extent_size"]),
         "missing": int(vg["vg_missing_pv_count"]), "exported": bool(vg["vg_exported"]),
-        # An LVM that does not know the property activates every group at boot.
-        "autoactivation": bool(vg.get("vg_autoactivation", "enabled")),
+        # None where LVM does not know the property, and so cannot change it.
+        "autoactivation": bool(vg["vg_autoactivation"]) if "vg_autoactivation" in vg else None,
         "pvs": [_pv(pv) for pv in section["pv"]],
         "lvs": [_lv(lv, segments.get(lv["lv_uuid"], [])) for lv in section["lv"]],
     }
@@ -90,14 +87,6 @@ def parse_system_id(text: str) -> str:
     if not match:
         raise Unreadable("lvm systemid", "there is no line `system ID:`", text[:200])
     return match[1]
-
-
-def knows_autoactivation(version_text: str) -> bool:
-    """Return whether this LVM has the VG property ``autoactivation``; ``version_text`` is ``lvm version``'s."""
-    match = _VERSION.search(version_text)
-    if not match:
-        raise Unreadable("lvm version", "there is no version in it", version_text[:200])
-    return tuple(int(part) for part in match.groups()) >= _AUTOACTIVATION_SINCE
 
 
 def find_vg(report: Mapping[str, Any], name: str) -> dict[str, Any] | None:

@@ -101,3 +101,11 @@ def check(site: Settings, wwids: Sequence[str], vg: str) -> None:
     if faults:
         reasons, remedies = zip(*faults, strict=True)
         raise Refused("; ".join(reasons), "; ".join(remedies))
+
+
+def too_old() -> Refused:
+    """Return the refusal of an LVM without ``--setautoactivation``."""
+    return Refused(
+        "LVM cannot keep a volume group inactive at boot, so a rebooted node would activate the cluster's",
+        "use a system with LVM 2.03.12 or newer, such as Debian 12 or Ubuntu 24.04",
+    )

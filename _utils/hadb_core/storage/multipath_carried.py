@@ -5,22 +5,22 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 
+from hadb_core import MANAGED
+from hadb_core.storage.multipath_site import OF_A_LUN, OF_THE_HOST
+
 PATH = "/etc/multipath/conf.d/00-before-hadb.conf"
 _HEADER = "# From the /etc/multipath.conf that hadb has replaced. This file is yours: hadb does not change it again.\n"
 _OFF = "# hadb decides this: "
-# In whichever section they stand, these would name a shared LUN otherwise, or let it queue for ever.
-_OURS = frozenset((
-    "user_friendly_names", "find_multipaths", "polling_interval", "max_polling_interval", "no_path_retry",
-    "fast_io_fail_tmo", "reservation_key", "alias", "config_dir",
-))  # fmt: skip
 
 
 def carried(text: str, shared: Collection[str]) -> str:
     """Return the drop-in for a site's file; ``""`` where it says nothing beside what hadb decides.
 
     shared
-        The cluster's LUNs. An entry for any other one, such as a root disk, stays whole.
+        The cluster's LUNs. Any other one, such as a root disk, keeps its name and its settings.
     """
+    if text.startswith(MANAGED):
+        return ""
     # multipath's own parser goes by lines too.
     rows = re.sub(r"\s*\n\s*\{", " {", text).splitlines()
     words = [re.split(r"[#!]", row)[0].replace('"', " ").replace("{", " {").split() for row in rows]
@@ -44,7 +44,7 @@ def _is_ours(inside: list[str], said: list[str]) -> bool:
     if inside[:1] == ["blacklist_exceptions"]:
         # hadb lists the LUNs that get a map. Some arrays' paths need another udev property to count at all.
         return len(inside) > 1 or said[0] not in ("blacklist_exceptions", "property", "}")
-    return said[0] in _OURS and "foreign" not in inside
+    return said[0] in (OF_A_LUN if "multipath" in inside else (*OF_THE_HOST, "config_dir"))
 
 
 def _wwid(entry: list[list[str]]) -> str:

@@ -10,39 +10,54 @@ from hadb_core.errors import Invalid, Refused
 from hadb_core.storage.block_devices import Node, holders
 from hadb_core.storage.block_lun import Lun, is_emptied
 
+PATH = "/etc/multipath.conf"
 _WWID = re.compile(r"[A-Za-z0-9._:-]+")
+
+
+def shared(document: Mapping[str, Any]) -> list[str]:
+    """Return the WWIDs of the volume's LUNs and of SBD's."""
+    return [lun["wwid"] for lun in (*document["storage"]["luns"], document["fencing"].get("sbd")) if lun]
 
 
 def render(wwids: Sequence[str], settings: Mapping[str, Any], key: str = "") -> str:
     """Return the text of ``/etc/multipath.conf``.
 
     wwids
-        The LUNs that get a map; nothing else does.
+        The cluster's LUNs.
     settings
-        ``polling_interval`` and ``fast_io_fail_tmo`` in seconds, ``no_path_retry`` a number of polling intervals.
+        ``polling_interval`` and ``fast_io_fail_tmo`` in seconds, ``no_path_retry`` a number of polling intervals, and
+        ``extra_wwids``, the only other LUNs that get a map.
     key
         This node's reservation key, where the LUNs are reserved.
     """
-    bad = [wwid for wwid in wwids if not _WWID.fullmatch(wwid)]
+    mapped = [*wwids, *settings.get("extra_wwids", ())]
+    bad = [wwid for wwid in mapped if not _WWID.fullmatch(wwid)]
     if bad:
         raise Invalid([f"hadb:storage:luns: {wwid!r} is not a WWID; take it from `salt-call halvm.luns`" for wwid in bad])
-    plain = [wwid.replace(".", "[.]") for wwid in sorted(set(wwids))]
+    plain = [wwid.replace(".", "[.]") for wwid in sorted(set(mapped))]
     allowed = "\n".join(f'\twwid "^{wwid}$"' for wwid in plain)
-    reservation = f"""\
-	# Where this key is registered already, a path that comes back is registered before it is used.
-	reservation_key {key}
-""" if key else ""
+    reservation = f"\t\treservation_key {key}\n" if key else ""
+    entries = "".join(f"""\
+	multipath {{
+		wwid {wwid}
+		user_friendly_names no
+		skip_kpartx no
+		no_path_retry {int(settings["no_path_retry"])}
+{reservation}	}}
+""" for wwid in sorted(set(wwids)))
     return f"""\
 # Managed by Salt (hadb); changes by hand are overwritten.
 defaults {{
-	# The map is /dev/mapper/WWID on every node; mpatha on one may be mpathb on the other.
-	user_friendly_names no
 	# A LUN gets its map also when only one path is there, as after booting with a dead fabric.
 	find_multipaths no
 	polling_interval {int(settings["polling_interval"])}
 	# A path that the kernel has failed keeps its interval, which would have grown fourfold: its return would be seen late.
 	max_polling_interval {int(settings["polling_interval"])}
-{reservation}}}
+	# Nothing else would end the wait for a path.
+	queue_without_daemon no
+	# For other LUNs, where neither their array's entry nor the site says otherwise.
+	no_path_retry {int(settings["no_path_retry"])}
+}}
 blacklist {{
 	wwid ".*"
 }}
@@ -50,11 +65,12 @@ blacklist_exceptions {{
 {allowed}
 }}
 overrides {{
-	# Wins over the built-in table of arrays, some of which queue for ever: a node that has lost its
-	# storage must see I/O errors, so that Pacemaker can move the database.
-	no_path_retry {int(settings["no_path_retry"])}
 	fast_io_fail_tmo {int(settings["fast_io_fail_tmo"])}
 }}
+# These entries win over all other sections. The map is /dev/mapper/WWID on both nodes, and its partition is mapped at boot.
+# A node that has lost its storage sees I/O errors, so that Pacemaker can move the database.
+multipaths {{
+{entries}}}
 """
 
 

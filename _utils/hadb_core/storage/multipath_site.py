@@ -10,11 +10,22 @@ from hadb_core.errors import Refused
 DropIns = Mapping[str, str]
 """The text of each file of the site that multipath reads after ``multipath.conf``, by its path."""
 
-_SECTION = re.compile(r"(\w+) \{")
-_VALUE = re.compile(r"\t(\w+) (.*)")
-_ALIAS = re.compile(r"\t\twwid (\S+)\n(?:\t\t[^\n]*\n)*?\t\talias (\S+)")
+# What the cluster relies on. These cannot be said of one LUN, and have this section.
+OF_THE_HOST = {
+    "find_multipaths": "defaults",
+    "polling_interval": "defaults",
+    "max_polling_interval": "defaults",
+    "queue_without_daemon": "defaults",
+    "fast_io_fail_tmo": "overrides",
+}
+OF_A_LUN = ("alias", "user_friendly_names", "skip_kpartx", "no_path_retry", "reservation_key")
+
 # multipath-tools prints another word than it reads.
 _SAME = {"off": "no", "on": "yes"}
+
+
+class Overruled(Refused):
+    """A file of the site changes what the cluster relies on."""
 
 
 def complaints(said: str, path: str, text: str) -> list[str]:
@@ -36,15 +47,20 @@ def complaints(said: str, path: str, text: str) -> list[str]:
     return found
 
 
-def settings(text: str) -> dict[str, str]:
-    """Return the values of ``defaults`` and ``overrides`` as ``section/name``, from a file or from ``multipath -t``."""
-    found, section = {}, ""
-    for line in text.splitlines():
-        if head := _SECTION.fullmatch(line):
-            section = head[1]
-        elif section in ("defaults", "overrides") and (value := _VALUE.fullmatch(line)):
-            word = value[2].strip('"')
-            found[f"{section}/{value[1]}"] = _SAME.get(word, word)
+def _relied_on(text: str) -> dict[tuple[str, str], str]:
+    """Return those values by WWID (``""``: the host) and name, from text in the layout of ``multipath -t``."""
+    found, section, wwid = {}, "", ""
+    for line in text.replace('"', "").splitlines():
+        name, _, value = line.strip().partition(" ")
+        if value == "{":
+            section = name
+        elif (section, name) == ("multipath", "wwid"):
+            wwid = found[value, "alias"] = value
+        elif section == "multipath" and name in OF_A_LUN:
+            # A key is printed without its leading zeros.
+            found[wwid, name] = re.sub("^0x0+", "0x", _SAME.get(value, value))
+        elif section == OF_THE_HOST.get(name):
+            found["", name] = _SAME.get(value, value)
     return found
 
 
@@ -59,28 +75,25 @@ def check(said: str, effective: str, path: str, text: str, drop_ins: DropIns) ->
             f"multipath does not accept the new {path}: {'; '.join(refused)}",
             "the old file stays in use; correct hadb:storage:multipath",
         )
-    wanted, found = settings(text), settings(effective)
-    overruled = [name for name, value in wanted.items() if name in found and found[name] != value]
-    faults = [_overruled(name, wanted[name], found[name], drop_ins) for name in overruled]
-    faults += [
-        f"LUN {wwid} is called {alias} by {_whose('alias', drop_ins)}, its map has to be /dev/mapper/{wwid}"
-        for wwid, alias in _ALIAS.findall(effective.replace('"', ""))
-        if f'"^{wwid}$"' in text and alias != wwid
+    found = _relied_on(effective)
+    faults = [
+        f"{name}{f' of LUN {wwid}' if wwid else ''} is {found[wwid, name]} and not {wanted}, "
+        f"because of {_whose(name, wwid, drop_ins)}"
+        for (wwid, name), wanted in _relied_on(text).items()
+        if found.get((wwid, name), wanted) != wanted
     ]
     if faults:
-        raise Refused(
+        raise Overruled(
             "; ".join(faults), "remove these lines there; the cluster depends on the values of hadb"
         )
 
 
-def _overruled(name: str, wanted: str, found: str, drop_ins: DropIns) -> str:
-    word = name.partition("/")[2]
-    return f"{word} is {found} and not {wanted}, because of {_whose(word, drop_ins)}"
-
-
-def _whose(word: str, drop_ins: DropIns) -> str:
+def _whose(word: str, wwid: str, drop_ins: DropIns) -> str:
     """Return the file that says it last: multipath reads them in the order of their names."""
     said = [
-        path for path, text in sorted(drop_ins.items()) if re.search(rf"^\s*{word}\b", text, re.MULTILINE)
+        path
+        for path, text in sorted(drop_ins.items())
+        for section in text.split("}")
+        if wwid in section and re.search(rf"^\s*{word}\b", section, re.MULTILINE)
     ]
     return said[-1] if said else "a file in /etc/multipath/conf.d"

@@ -82,6 +82,7 @@ class Host:
             "-m stats": self.of_corosync("healthy.stats"),
             "multipathd": "sda ready\nsdb ready",
             "vgs": group(),
+            "--longhelp": "[    --setautoactivation y|n ]\n[    --devicesfile String ]",
             "--version": "mariadb from 11.8.9-MariaDB, client 15.2 for debian-linux-gnu (x86_64)",
             "--protocol=tcp": json.dumps({"version": RELEASE, "zone": "+00:00", "offset": 0}),
             "@@datadir": json.dumps({"datadir": str(self.home / "dbmnt/mysql")}),

@@ -22,7 +22,7 @@ from hadb_core.database import db_directories
 from hadb_core.effects import daemon, sbd_lun
 from hadb_core.findings import finding
 from hadb_core.process import directly
-from hadb_core.storage import sbd
+from hadb_core.storage import multipath_config, sbd
 
 LISTENS = "   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000 00:00000000\n"
 UNKNOWN = "2026-12-19 18:30:46 0 [ERROR] mariadbd: unknown variable 'max_conections=500'"
@@ -70,6 +70,20 @@ def with_sbd(timeout=35, msgwait=70, identity="iTCO_wdt", sync_timeout=0, token=
         host.answers["quorum.device."] = cmap
 
     return act
+
+
+def having(program, **answers):
+    def act(host):
+        host.patch.setenv("PATH", str(host.write(f"more/{program}", mode=0o755).parent), prepend=":")
+        host.answers |= answers
+
+    return act
+
+
+def overrule_multipath(host):
+    ours = multipath_config.render([WWID], host.document["storage"]["multipath"])
+    host.patch.setattr(multipath_config, "PATH", str(host.write("multipath.conf", ours)))
+    having("multipath", unshare=ours.replace("skip_kpartx no", 'skip_kpartx "yes"'))(host)
 
 
 def protect_sbd_lun(host):
@@ -390,6 +404,11 @@ HARMS = (
     Harm("directory-taken", "log belongs to", take_directory),
     Harm("collation", "new ones get utf8mb3_uca1400_ai_ci", upgrade_collation),
     Harm("buffer-pool-small", "the tables have 900 MiB", outgrow),
+    Harm("multipath-overruled", "is yes and not no", overrule_multipath),
+    Harm("lvm-old", "inactive at boot", having("lvm", longhelp="vgcreate - Create a volume group")),
+    Harm("updates-waiting", "the updates of pacemaker", having("unattended-upgrade", **{
+        "apt-config": "\npacemaker\n",
+        "dist-upgrade": "Inst bash [5.2] (5.3 Debian)\nInst pacemaker [3.0.0] (3.0.1 Debian)"})),
     Harm("time-zone", "NOW() would jump by 60 minutes", another_zone),
     Harm("quorum-device", "10.20.0.30 does not vote for db1", lose_vote),
     Harm("sbd-stopped", "sbd does not run", lambda host: host.document["fencing"].update(sbd={"wwid": "3600"})),

@@ -503,3 +503,18 @@ def test_a_misspelt_repository_is_refused_unless_a_node_uses_it():
     assert right in report(check(site, facts)) and right not in str(warnings(site, facts))
     facts["db2"]["system"]["uses_repository"] = True
     assert right not in report(check(site, facts)) and right in str(warnings(site, facts))
+
+
+def test_a_lun_of_the_host_that_would_lose_its_map_is_named_before_the_build():
+    facts = blank()
+    facts["db1"]["luns"].append(lun(wwid="3600b", multipath="mpatha", signatures=[{"type": "ext4"}]))
+    assert "this host uses 3600b through multipath" in said(facts)
+    assert "3600b" not in report(check(changed("storage:multipath:extra_wwids", ["3600b"]), facts))
+
+
+def test_a_rival_network_file_of_a_running_cluster_and_a_lax_certificate_stop_no_run():
+    facts = blank()
+    facts["db1"]["system"]["cables"] = [{"found": "vec1 is in 00-lan.network", "remedy": "", "warning": True}]
+    facts["db1"]["system"]["certificate_warnings"] = facts["db2"]["system"]["certificate_warnings"] = ["lax"]
+    assert check(document(), facts) == []
+    assert warnings(document(), facts) == ["lax", "db1: vec1 is in 00-lan.network"]

@@ -44,7 +44,7 @@ def test_two_nodes_with_one_key_are_refused(monkeypatch):
 def test_multipathd_knows_the_key_only_where_there_is_one():
     settings = document()["storage"]["multipath"]
     assert "reservation_key" not in render([WWID], settings)
-    assert f"\n\treservation_key {DB1}\n}}\nblacklist {{" in render([WWID], settings, DB1)
+    assert f"\n\t\treservation_key {DB1}\n" in render([WWID], settings, DB1)
 
 
 STARTED = {"node": "db2", "active": True, "failed": False}

@@ -8,6 +8,7 @@ import time
 
 import pytest
 from certificates import issue
+from cryptography import x509
 
 from hadb_core import files
 from hadb_core.database import db_tls
@@ -90,3 +91,19 @@ def test_the_expiry_is_that_of_the_chain_that_clients_verify(presented, trusted,
         directly, expiry.read({"datadir": str(tmp_path), "ssl_cert": "cert", "ssl_ca": "ca"})
     )
     assert (name, round((first.end - time.time()) / 86400)) == (setting, days)
+
+
+@pytest.mark.parametrize(
+    ("extension", "words"),
+    [
+        (x509.KeyUsage, "key usage"),
+        (x509.SubjectKeyIdentifier, "Subject Key Identifier"),
+        (x509.AuthorityKeyIdentifier, "Authority Key Identifier"),
+    ],
+)
+def test_what_only_a_strict_client_refuses_is_a_warning_that_names_the_extension(extension, words):
+    names, root = ("db.example.org",), issue("root", without=extension)
+    server = issue("db", root, names, without=extension)
+    lax = db_tls.Material(server.certificate, server.key, root.certificate)
+    assert db_tls.faults(lax, names) == db_tls.warnings(CLEAN, names) == []
+    assert words in db_tls.warnings(lax, names)[0]

@@ -186,7 +186,7 @@ def test_dead_paths_are_waited_for_without_end(lab: Lab, tmp_path: Path) -> None
     text = multipath_config.render([WWID], document()["storage"]["multipath"])
     length = len(control_node.variables(stage(lab))) + len(["set -e", "", "sed"])
     after = spoiled(lab, tmp_path, control_node._queues_for_ever, "/etc/multipath.conf", text, keep=length)
-    assert difference(text, after) == (["no_path_retry 26"], ["no_path_retry queue"])
+    assert difference(text, after) == (["no_path_retry 26"] * 2, ["no_path_retry queue"] * 2)
 
 
 # Programs.

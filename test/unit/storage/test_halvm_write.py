@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from storage_shapes import ONE, TWO, fixture, group, lun, partitioned, pv_of, report, signature, volume
+from storage_shapes import ONE, TWO, group, lun, partitioned, pv_of, report, signature, volume
 
 from hadb_core.errors import Refused
 from refusal import refused
@@ -39,8 +39,6 @@ class Machine:
         )
 
     def run_all(self, argv, **_):
-        if argv == ["lvm", "version"]:
-            return {"retcode": 0, "stdout": fixture("lvm-version.txt"), "stderr": ""}
         if argv[0] != "udevadm":
             self.ran.append(argv)
         if argv[0] == "parted":
@@ -329,16 +327,6 @@ def test_a_partition_that_the_kernel_missed_is_waited_for_before_it_is_used(monk
     machine.module.reread_partitions = lambda wwid: setattr(machine, "lun", partitioned())
     machine.module.pvcreate(ONE, "db-vg")
     assert machine.ran == [["pvcreate", f"{MAP}-part1"]]
-
-
-def test_an_lvm_without_the_property_makes_the_group_without_it():
-    machine = Machine(partitioned(inside="LVM2_member", pv=pv_of("")))
-    old = {"retcode": 0, "stdout": "  LVM version:     2.03.11(2) (2021-01-08)\n", "stderr": ""}
-    machine.module.__salt__["cmd.run_all"] = lambda argv, **_: (
-        old if argv[0] == "lvm" else machine.run_all(argv)
-    )
-    machine.module.vgcreate("db-vg", [ONE])
-    assert machine.ran == [["vgcreate", "db-vg", f"{MAP}-part1"]]
 
 
 def test_a_group_takes_further_luns_and_stops_being_activated_at_boot():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +31,7 @@ def node(monkeypatch, tmp_path):
                 {path.name: path.read_text() for path in Path(how["env"]["LVM_SYSTEM_DIR"]).iterdir()}
             )
         if argv[0] == "unshare":
-            seen["multipath.conf"] = Path(argv[-2]).read_text()
+            seen["multipath.conf"] = Path(argv[-1], "multipath.conf").read_text()
         return {
             "retcode": codes.get(argv[0], 0),
             "stdout": out.get(argv[0], ""),
@@ -52,7 +53,8 @@ def node(monkeypatch, tmp_path):
     module = load("_modules/hastorage.py", salt=salt)
     monkeypatch.setattr(module, "_BOOT", str(tmp_path))
     monkeypatch.setattr(module, "_MODULES", str(tmp_path / "modules"))
-    monkeypatch.setattr(module, "_DROP_INS", str(tmp_path / "conf.d"))
+    monkeypatch.setattr(module.multipath_trial, "DROP_INS", tmp_path / "conf.d")
+    monkeypatch.setattr(shutil, "which", lambda program: module.salt.utils.path.which(program))
     monkeypatch.setattr(module.salt.utils.path, "which", lambda program: None)
     module.out, module.err = out, err
     monkeypatch.setattr(arrival.time, "sleep", lambda seconds: None)
@@ -83,6 +85,9 @@ def test_images_older_than_the_file_are_outdated(node, tmp_path, monkeypatch):
     ]
     node.update_initramfs([old])
     assert node.ran == [["update-initramfs", "-u", "-k", "6.1"]]
+    monkeypatch.setattr(node.salt.utils.path, "which", lambda program: program == "dracut")
+    node.update_initramfs(node.outdated_initramfs(str(tmp_path / "file")))
+    assert node.ran[1:] == [["dracut", "--force", old, "6.1"]]
 
 
 def test_without_initramfs_tools_nothing_is_outdated(node, monkeypatch, tmp_path):
@@ -112,7 +117,7 @@ def test_the_sites_lvm_conf_is_read_by_itself(node, tmp_path, monkeypatch):
     monkeypatch.setattr(node.salt.utils.path, "which", lambda program: program)
     node.out |= {
         "lvmconfig": 'devices {\n\tfilter="r|x|"\n}\n',
-        "lvm": "  LVM version:     2.03.11(2) (2021-01-08)\n",
+        "lvm": "  vgcreate - Create a volume group\n",
     }
     assert node.lvm_site(str(tmp_path / "lvm.conf")) == {
         "lists": {"devices/filter": ["r|x|"]},
@@ -129,11 +134,10 @@ def test_a_multipath_conf_that_multipath_refuses_leaves_the_old_one_in_place(
     file = tmp_path / "multipath.conf"
     if before:
         file.write_text(before)
-    node.err["unshare"] = f"1.2 | {file} line 1, invalid keyword: new\n"
+    node.err["unshare"] = "1.2 | /etc/multipath.conf line 1, invalid keyword: new\n"
     with refused(
         Refused,
-        "multipath does not accept the new {file}: {file} line 1, invalid keyword: new (new). What to do: the old file stays in use; correct hadb:storage:multipath",
-        file=file,
+        "multipath does not accept the new /etc/multipath.conf: /etc/multipath.conf line 1, invalid keyword: new (new). What to do: the old file stays in use; correct hadb:storage:multipath",
     ):
         node.write_multipath_conf(str(file), "new")
     assert node.seen["multipath.conf"] == "new"
@@ -148,7 +152,7 @@ def test_a_refusal_leaves_the_carried_settings_as_they_were(node, tmp_path, monk
     monkeypatch.setattr(node.multipath_carried, "PATH", str(drop_in))
     if before:
         drop_in.write_text(before)
-    node.err["unshare"] = f"1.2 | {file} line 1, invalid keyword: new\n"
+    node.err["unshare"] = "1.2 | /etc/multipath.conf line 1, invalid keyword: new\n"
     with pytest.raises(Exception, match="invalid keyword"):
         node.write_multipath_conf(str(file), "new", carried="blacklist {}")
     assert (drop_in.read_text() if drop_in.exists() else None) == before

@@ -63,13 +63,6 @@ def test_reads_the_system_id():
         lvm_report.parse_system_id("nothing")
 
 
-def test_knows_since_which_version_groups_have_the_autoactivation_property():
-    assert lvm_report.knows_autoactivation(fixture("lvm-version.txt"))
-    assert not lvm_report.knows_autoactivation("  LVM version:     2.03.11(2) (2021-01-08)\n")
-    with pytest.raises(Unreadable):
-        lvm_report.knows_autoactivation("?")
-
-
 def test_names_the_group_of_a_physical_volume_on_a_lun():
     one = partitioned(inside="LVM2_member")
     known = report(group("pv-1"))

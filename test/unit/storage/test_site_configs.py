@@ -125,23 +125,21 @@ def test_a_configuration_that_counts_as_it_is_written_is_accepted() -> None:
 
 
 def test_a_file_of_the_site_that_overrules_is_named() -> None:
-    drop_in = "overrides {\n\tno_path_retry queue\n}\ndefaults {\n\tuser_friendly_names yes\n}\n"
-    effective = EFFECTIVE.replace("no_path_retry 2", 'no_path_retry "queue"').replace(
-        'user_friendly_names "no"', 'user_friendly_names "yes"'
-    )
+    drop_in = "overrides {\n\tfast_io_fail_tmo 60\n}\ndefaults {\n\tfind_multipaths yes\n}\n"
+    effective = EFFECTIVE.replace("fast_io_fail_tmo 5", "fast_io_fail_tmo 60").replace('"off"', '"on"')
     with pytest.raises(Refused) as error:
         multipath_site.check("", effective, PATH, ours(), {DROP_IN: drop_in})
     assert str(error.value) == snapshot(
-        "user_friendly_names is yes and not no, because of /etc/multipath/conf.d/vendor.conf; no_path_retry is queue and not 2, because of /etc/multipath/conf.d/vendor.conf. What to do: remove these lines there; the cluster depends on the values of hadb"
+        "find_multipaths is yes and not no, because of /etc/multipath/conf.d/vendor.conf; fast_io_fail_tmo is 60 and not 5, because of /etc/multipath/conf.d/vendor.conf. What to do: remove these lines there; the cluster depends on the values of hadb"
     )
 
 
 def test_a_lun_that_the_site_gives_another_name_is_named() -> None:
     named = f'multipaths {{\n\tmultipath {{\n\t\twwid "{WWID}"\n\t\talias "database"\n\t}}\n}}\n'
     with pytest.raises(Refused) as error:
-        multipath_site.check("", EFFECTIVE + named, PATH, ours(), {DROP_IN: "\t\talias database"})
+        multipath_site.check("", EFFECTIVE + named, PATH, ours(), {DROP_IN: named})
     assert str(error.value) == snapshot(
-        "LUN 360014051000000000000000000000000 is called database by /etc/multipath/conf.d/vendor.conf, its map has to be /dev/mapper/360014051000000000000000000000000. What to do: remove these lines there; the cluster depends on the values of hadb"
+        "alias of LUN 360014051000000000000000000000000 is database and not 360014051000000000000000000000000, because of /etc/multipath/conf.d/vendor.conf. What to do: remove these lines there; the cluster depends on the values of hadb"
     )
 
 

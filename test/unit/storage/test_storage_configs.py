@@ -120,7 +120,7 @@ def test_multipath_gets_exactly_the_listed_luns_and_never_queues_for_ever():
         "fast_io_fail_tmo 5",
     ):
         assert f"\t{line}\n" in text
-    assert "queue" not in re.sub("#.*", "", text)
+    assert "retry queue" not in re.sub("#.*", "", text)
 
 
 def test_a_node_without_paths_sees_errors_within_half_a_minute():
@@ -184,13 +184,15 @@ def test_the_whole_multipath_conf():
     assert multipath_config.render([DOTTED, PLAIN, PLAIN], SETTINGS_TOLD) == snapshot("""\
 # Managed by Salt (hadb); changes by hand are overwritten.
 defaults {
-	# The map is /dev/mapper/WWID on every node; mpatha on one may be mpathb on the other.
-	user_friendly_names no
 	# A LUN gets its map also when only one path is there, as after booting with a dead fabric.
 	find_multipaths no
 	polling_interval 5
 	# A path that the kernel has failed keeps its interval, which would have grown fourfold: its return would be seen late.
 	max_polling_interval 5
+	# Nothing else would end the wait for a path.
+	queue_without_daemon no
+	# For other LUNs, where neither their array's entry nor the site says otherwise.
+	no_path_retry 2
 }
 blacklist {
 	wwid ".*"
@@ -200,10 +202,23 @@ blacklist_exceptions {
 	wwid "^SQEMU[.]1$"
 }
 overrides {
-	# Wins over the built-in table of arrays, some of which queue for ever: a node that has lost its
-	# storage must see I/O errors, so that Pacemaker can move the database.
-	no_path_retry 2
 	fast_io_fail_tmo 7
+}
+# These entries win over all other sections. The map is /dev/mapper/WWID on both nodes, and its partition is mapped at boot.
+# A node that has lost its storage sees I/O errors, so that Pacemaker can move the database.
+multipaths {
+	multipath {
+		wwid 36001
+		user_friendly_names no
+		skip_kpartx no
+		no_path_retry 2
+	}
+	multipath {
+		wwid SQEMU.1
+		user_friendly_names no
+		skip_kpartx no
+		no_path_retry 2
+	}
 }
 """)
 

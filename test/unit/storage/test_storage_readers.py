@@ -83,10 +83,10 @@ def test_what_lvm_flags_with_a_word_is_true():
     )
 
 
-def test_an_lvm_that_does_not_know_the_property_activates_at_boot():
+def test_an_lvm_that_does_not_know_the_property_has_none_to_change():
     section = raw()
     del section["vg"][0]["vg_autoactivation"]
-    assert parsed(section)["vgs"][0]["autoactivation"] is True
+    assert parsed(section)["vgs"][0]["autoactivation"] is None
 
 
 @pytest.mark.parametrize(
@@ -159,16 +159,6 @@ def test_an_orphan_is_read_like_any_physical_volume():
             ),
         ),
         (
-            lambda: lvm_report.knows_autoactivation(LONG),
-            snapshot(
-                (
-                    "lvm version",
-                    "there is no version in it",
-                    "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx",
-                )
-            ),
-        ),
-        (
             lambda: lvm_report.filesystem(Result(0, f"USAGE={LONG}", "")),
             snapshot(
                 (
@@ -230,20 +220,6 @@ def test_an_orphan_is_read_like_any_physical_volume():
 )
 def test_garbled_output_is_told_with_the_tool_and_its_first_two_hundred_characters(read, told):
     assert garbled(read) == told
-
-
-@pytest.mark.parametrize(
-    ("version", "known"),
-    [
-        ("2.03.11(2)", False),
-        ("2.03.12(2)", True),
-        ("2.02.188(2)", False),
-        ("2.04.00(2)", True),
-        ("3.00.00(2)", True),
-    ],
-)
-def test_groups_know_the_autoactivation_property_from_2_03_12_on(version, known):
-    assert lvm_report.knows_autoactivation(f"  LVM version:     {version} (2021-05-07)\n") is known
 
 
 def test_two_groups_of_one_name_are_told_with_their_uuids():

@@ -8,7 +8,10 @@ import pytest
 import salt.utils.path
 from storage_shapes import ONE, World, partitioned, volume
 
+from hadb_core import MANAGED
+from hadb_core.resources import CIB_FILE
 from hadb_core.storage import reservation
+from hadb_core.storage.multipath_site import Overruled
 from support import load
 
 LUNS = [{"wwid": ONE}]
@@ -93,13 +96,13 @@ class Host:
             "hastorage.outdated_initramfs": lambda path, changing: self.images if changing else [],
             "hastorage.update_initramfs": lambda images: self.done.append("initramfs"),
             "hastorage.keeps_registrations": lambda wwids: self.keeps,
-            "hastorage.check_multipath_conf": lambda path, content: None,
+            "hastorage.check_multipath_conf": lambda path, content, carried: None,
             "hastorage.lvm_site": lambda: {"lists": self.lvm, "devices_file": True},
             "hastorage.write_lvmlocal": self._write, "hastorage.write_multipath_conf": self._write,
             "hastorage.start_multipathd": self._start, "hastorage.make_map": self._make_map,
             "hadb_unit.well": lambda name, running: False,
             "service.status": lambda name: self.multipathd, "service.enabled": lambda name: self.multipathd})
-        module.salt.utils.path.which = lambda program: "/sbin/multipathd" if installed else None
+        module.salt.utils.path.which = lambda program: installed and program == "multipathd"
         return module
 
     def _write(self, path: str, content: str) -> None:
@@ -145,6 +148,21 @@ def test_multipathd_learns_this_nodes_key_where_luns_are_reserved(monkeypatch):
 def test_a_lun_that_this_node_does_not_see_is_a_remark_so_that_the_node_can_be_kept_right_without_it():
     ret = Host([]).states().multipath_configured("x", LUNS, SETTINGS)
     assert ret["result"] and f"does not see LUN {ONE}" in ret["comment"]
+
+
+@pytest.mark.parametrize("is_built", [False, True])
+def test_what_stops_a_build_does_not_stop_a_running_cluster(is_built):
+    def overrule(*_):
+        raise Overruled("skip_kpartx is yes", "remove it")
+
+    host = Host([partitioned()])
+    host.files = {"/etc/multipath.conf": MANAGED, CIB_FILE: '<primitive id="db-lvm"/>' if is_built else ""}
+    states = host.states()
+    states.__salt__["hastorage.check_multipath_conf"] = overrule
+    states.__salt__["hastorage.lvm_site"] = lambda: {"lists": {}, "devices_file": False}
+    ret = states.multipath_configured("x", LUNS, SETTINGS)
+    assert (ret["result"], host.done) == (is_built, []) and "skip_kpartx is yes" in ret["comment"]
+    assert states.lvm_configured("x", "db-vg", LUNS)["result"] is is_built
 
 
 def test_on_a_blank_node_the_package_starts_multipathd():
