@@ -14,7 +14,8 @@ STEPS  := $(PYTHON) test/steps.py
 CHECK  := venv style types unit-new
 HARNESS := test/unit/harness test/unit/lab test/unit/scenario test/unit/bench
 PRODUCT := _beacons _modules _output _states _runners _utils
-FIGURES = PYTHONPATH=_utils:test/lab:test $(PY) -m manual_figures
+IMPORTS = PYTHONPATH=_utils:test/lab:test:test/tool
+FIGURES = $(IMPORTS) $(PY) -m manual_figures
 # test/steps.py reads each target's report.
 REPORT  = -q --junit-xml=build/$@.xml
 
@@ -34,7 +35,7 @@ demo: machine host ## two blank nodes become a fenced database, watched live; le
 	test/demo --distro $(DISTRO) --salt $(SALT)
 
 cloud: setup $(NOVA)/.ready ## Keystone, Placement, Glance and Nova on the lab of `make demo`, until Ctrl-C; empties their databases
-	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m scenario.cloud
+	$(IMPORTS) $(PY) -m scenario.cloud
 
 check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 	@$(STEPS) $(CHECK)
@@ -155,32 +156,32 @@ upgrade-older: setup
 
 sites: setup ## build and break sites that differ from the lab's own, and write their table in test/results. SITES='lan or bond' for some
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m sites $(if $(SITES),-k '$(SITES)'); \
-	    code=$$?; PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.sites && exit $$code
+	    code=$$?; $(IMPORTS) $(PY) -m scenario.sites && exit $$code
 
 chaos: setup ## random faults, also two at once, while a client writes. SEED=n COUNT=n FROM=n SITE=everything; two minutes a step
-	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.chaos $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT)) $(if $(FROM),--from $(FROM)) $(if $(DRY_RUN),--dry-run)
+	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.chaos $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT)) $(if $(FROM),--from $(FROM)) $(if $(DRY_RUN),--dry-run)
 
 controls: setup ## break one setting after the other: does the suite go red for it? hours; CONTROLS=a,b for some
-	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.controls $(if $(CONTROLS),--only $(CONTROLS))
+	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.controls $(if $(CONTROLS),--only $(CONTROLS))
 
 reliability: venv ## keep the results of the last faults, controls and chaos in test/results, and update the manual's figures
-	PYTHONPATH=_utils:test/lab:test $(PY) -m scenario.figures
+	$(IMPORTS) $(PY) -m scenario.figures
 	$(FIGURES)
 
 bench: setup $(NOVA)/.ready ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m RESUME=1
-	PYTHONPATH=_utils:test/lab:test DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
+	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
 
 pairs: venv ## what many pairs cost one master, into test/results; no lab. PAIRS=n
-	PYTHONPATH=_utils:test/lab:test $(PY) -m bench.pairs $(PAIRS)
+	$(IMPORTS) $(PY) -m bench.pairs $(PAIRS)
 
 replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into test/results; no lab. COMMITS=n
-	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m bench.replay $(COMMITS)
+	$(IMPORTS) $(PY) -m bench.replay $(COMMITS)
 
 relay: venv host ## how soon the peer knows of a thousand new connections a second; no lab
-	PYTHONPATH=_utils:test/lab:test:test/tool $(PY) -m bench.relay
+	$(IMPORTS) $(PY) -m bench.relay
 
 performance: venv ## keep the results of the last bench in test/results, and update the manual's figures
-	PYTHONPATH=_utils:test/lab:test $(PY) -m bench --document
+	$(IMPORTS) $(PY) -m bench --document
 	$(FIGURES)
 
 mutants: venv ## change the core in small ways: does a test notice? hours; restartable; MODULES='plan duty' for some

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -20,19 +20,45 @@ def offer(lab: Lab, suite: str, *words: str) -> None:
     status = ssh.fetch(lab.run, lab.nodes[0], "cat", "/var/lib/dpkg/status")
     with _apt(suite, status) as (apt, fetched):
         run([*apt, "--download-only", "--no-install-recommends", *words], timeout=BUILD_SECONDS)
-        image_repo.index(fetched)
-        for node in lab.nodes:
-            lab.ask(node, f"mkdir -p /srv/{suite}")
-            for file in (*fetched.glob("*.deb"), fetched / "Packages"):
-                ssh.send(lab.run, node, file.read_bytes(), "dd", "bs=1M", f"of=/srv/{suite}/{file.name}")
+        send(lab, suite, fetched)
+
+
+def send(lab: Lab, name: str, folder: Path) -> None:
+    """Give both nodes a folder's packages as the repository ``/srv/NAME``."""
+    image_repo.index(folder)
+    for node in lab.nodes:
+        lab.ask(node, f"mkdir -p /srv/{name}")
+        for file in (*folder.glob("*.deb"), folder / "Packages"):
+            ssh.send(lab.run, node, file.read_bytes(), "dd", "bs=1M", f"of=/srv/{name}/{file.name}")
+
+
+def using(name: str) -> str:
+    """Return the script that lets a node's apt use such a repository."""
+    return f"echo 'deb [trusted=yes] copy:/srv/{name} ./' >/etc/apt/sources.list.d/{name}.list; apt-get -qq update"
 
 
 def file_of(suite: str, package: str, path: str) -> bytes:
     """Return one file of a package."""
+    with tempfile.TemporaryDirectory() as root:
+        unpack(suite, package, Path(root))
+        return Path(root + path).read_bytes()
+
+
+def unpack(suite: str, package: str, root: Path) -> None:
+    """Put a package's files into a directory, and its scripts into ``DEBIAN`` there."""
     with _apt(suite, b"") as (apt, fetched):
         run([*apt, "download", package], cwd=fetched, timeout=BUILD_SECONDS)
-        run(["dpkg-deb", "--extract", next(fetched.glob("*.deb")), fetched / "root"])
-        return (fetched / "root" / path.lstrip("/")).read_bytes()
+        run(["dpkg-deb", "--raw-extract", next(fetched.glob("*.deb")), root])
+
+
+def pack(root: Path, folder: Path, name: str, version: str, depends: Sequence[str] = ()) -> None:
+    """Make a package in a folder of such a directory, which need not exist."""
+    (root / "DEBIAN").mkdir(parents=True, exist_ok=True)
+    (root / "DEBIAN/control").write_text(
+        f"Package: {name}\nVersion: {version}\nDepends: {', '.join(('libc6', *depends))}\n"
+        "Architecture: amd64\nMaintainer: hadb\nDescription: for hadb's tests\n"
+    )
+    run(["dpkg-deb", "-Zzstd", "-z1", "--build", root, folder], timeout=BUILD_SECONDS)
 
 
 @contextmanager

@@ -17,7 +17,15 @@ from pages import filled
 
 from hadblab import bmc, topology_file
 from scenario import file_server
-from scenario.faults import faults_checks, faults_quorum, faults_sbd, faults_secured, faults_ubuntu
+from scenario.faults import (
+    faults_checks,
+    faults_past,
+    faults_quorum,
+    faults_sbd,
+    faults_secured,
+    faults_specification,
+    faults_ubuntu,
+)
 from scenario.formula import pillars
 from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR, Lab, keep
 from scenario.results import BUILD
@@ -106,6 +114,10 @@ def _add_witness_and_redfish(doc: dict[str, Any]) -> None:
 def _add_everything(doc: dict[str, Any]) -> None:
     _add_witness(doc)
     doc["luns"].append({"name": "sbd", "size_mib": 16, "serial": _SBD_SERIAL})
+
+
+def _add_own_lun(doc: dict[str, Any]) -> None:
+    doc["luns"].append({"name": "own", "size_mib": _SMALL_MIB, "serial": faults_past.SERIALS["db2"]})
 
 
 def _add_witness(doc: dict[str, Any]) -> None:
@@ -238,6 +250,12 @@ SITES = (
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {
         "hadb:database:flavour": "mysql", "hadb:backup:directory": "/backup",
     }, "unstable", "3006.24"),
+    Site("specification", "MySQL 8.4 under AppArmor, a bond by Netplan, unattended upgrades", _add_memory,
+         _BOND | faults_specification.PILLAR, build=1200.0, more=faults_specification.SCENARIOS,
+         prepared=faults_specification.prepare, checked=faults_specification.serves_a_cloud),
+    Site("past", "nodes with a volume group and a LUN of their own, `skip_kpartx`, dracut, Rust's coreutils", _add_own_lun,
+         faults_past.PILLAR, build=1200.0, more=faults_past.SCENARIOS, prepared=faults_past.prepare,
+         checked=faults_past.is_as_it_was),
     Site("large", "32 LUNs with 8 paths each, a thin volume of 10 TB, 100 accounts with 20 addresses each, 20,000 tables", _enlarge, {
         "hadb:storage:luns": [{"wwid": f"36001405{_serial(number)[:25]}"} for number in range(_LUNS)],
         **{f"hadb:database:accounts:{name}": account for name, account in _accounts().items()},

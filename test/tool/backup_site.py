@@ -19,7 +19,7 @@ from types import SimpleNamespace
 
 import pymysql
 import pytest
-from chroots import AFFORDED, WITH_MARIADB
+from chroots import EACH_SERVER, WITH_MARIADB
 from database_chroot import ENVIRONMENT, Node, small, wait_for_end
 from scenario.formula import released
 from scenario.wait import until
@@ -33,7 +33,7 @@ SOCKET = "/run/mysqld/mysqld.sock"
 FORMAT_1, FORMAT_2 = "1c51678", "0859e13"
 PATIENCE = 120
 
-any_server = pytest.mark.parametrize("site", AFFORDED, indirect=True)
+any_server = pytest.mark.parametrize("site", EACH_SERVER, indirect=True)
 mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
 
 
@@ -185,10 +185,12 @@ class Site(Node):
             self.query(*statements)
 
     def last_commit(self) -> str:
-        """Return its GTID."""
+        """Return its GTID. MySQL 8 gives none by default, and a commit goes by its end in the binlog."""
         if self.flavour == "mariadb":
             return self.query("SELECT @@gtid_binlog_pos")[0][0]
         ((source, executed),) = self.query("SELECT @@server_uuid, @@gtid_executed")
+        if source not in executed:
+            return "{}:{}".format(*self.query("SHOW MASTER STATUS")[0])
         return f"{source}:{re.search(rf'{source}:[0-9:-]*?([0-9]+)(,|$)', executed)[1]}"
 
     def purge(self) -> None:

@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import mysql8
 import pytest
 
 MIRROR = "http://deb.debian.org/debian"
@@ -24,10 +25,11 @@ FENCE_AGENTS: Mapping[str, str] = {
     "trixie": "fence-agents-ipmilan",
     "sid": "fence-agents-ipmilan",
 }
-# MySQL is in sid only.
-SERVERS: Mapping[str, str] = {"bookworm": "mariadb", "trixie": "mariadb", "sid": "mysql"}
+# Debian has MySQL in sid only. MySQL 8.0 is on trixie.
+WITH_MYSQL = ("sid", "mysql-8.0")
+SERVERS: Mapping[str, str] = {"bookworm": "mariadb", "trixie": "mariadb"} | dict.fromkeys(WITH_MYSQL, "mysql")
 BACKUP: Mapping[str, tuple[str, ...]] = {"mariadb": ("mariadb-backup",)}
-SUITES = tuple(SERVERS)
+SUITES = tuple(FENCE_AGENTS)
 
 
 def in_faults(*values: object) -> list[Any]:
@@ -38,6 +40,7 @@ def in_faults(*values: object) -> list[Any]:
 # Where the cluster's own programs and the slow cases of servers are tried: `make test-all` has the time for one release.
 WITH_MARIADB = [*in_faults("bookworm"), "trixie"]
 AFFORDED = [*WITH_MARIADB, *in_faults("sid")]
+EACH_SERVER = [*WITH_MARIADB, *in_faults(*WITH_MYSQL)]
 # With which resource agents: the stock ones are the same for hadb on every release.
 _SID_AND_STOCK = in_faults(("sid", "hadb"), ("trixie", "stock"))
 AGENTS = [*in_faults(("bookworm", "hadb")), ("trixie", "hadb"), *_SID_AND_STOCK]
@@ -59,6 +62,8 @@ def chroot(suite: str) -> Path:
 
     :raises subprocess.CalledProcessError: it could not be built.
     """
+    if suite in mysql8.VERSIONS:
+        return with_packages("trixie", (*_PACKAGES, *sorted(map(str, mysql8.packages(suite).glob("*.deb")))))
     server = SERVERS[suite]
     packages = (
         *_PACKAGES,
@@ -97,6 +102,8 @@ def _build(suite: str, packages: Sequence[str], final: Path) -> None:
         "--setup-hook=chmod 755 \"$1/usr/sbin/policy-rc.d\"",
         # Since Corosync 3.1.10-2 systemd makes the first two when it starts the service; the others are mounted over.
         '--customize-hook=cd "$1" && mkdir -p var/lib/corosync var/log/corosync dbmnt etc/hadb var/log/mysql',
+        # For packages that are files.
+        "--hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount",
         f"--include={','.join(packages)}", suite, str(partial), f"deb {MIRROR} {suite} main",
     ]  # fmt: skip
     subprocess.run(argv, check=True, timeout=BUILD_SECONDS, stdin=subprocess.DEVNULL)

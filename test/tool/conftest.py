@@ -11,13 +11,14 @@ from typing import Any
 
 import pytest
 from backup_site import Site
+from chroots import WITH_MYSQL
 from database_agent import Database
 from database_chroot import Node, small
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     """Leave MySQL and Debian unstable to `make faults`."""
-    if hasattr(item, "callspec") and "sid" in item.callspec.params.values():
+    if hasattr(item, "callspec") and any(one in WITH_MYSQL for one in item.callspec.params.values()):
         item.add_marker("faults")
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 REPO = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(REPO / "_utils"), str(REPO / "test" / "tool")]
 
-from chroots import SERVERS  # noqa: E402
+from chroots import SERVERS, SUITES  # noqa: E402
 from database_chroot import Node, database  # noqa: E402
 
 from hadb_core.database import db_facts, db_server, db_sql  # noqa: E402
@@ -30,7 +30,8 @@ GRANT PROCESS, REPLICATION CLIENT ON *.* TO 'nova'@'%';
 
 def main() -> None:
     """Write one folder per server."""
-    for suite, flavour in SERVERS.items():
+    for suite in SUITES:
+        flavour = SERVERS[suite]
         node = Node(suite, Path(tempfile.mkdtemp()))
         node.made(database(flavour))
         node.start()

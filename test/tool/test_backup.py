@@ -14,7 +14,9 @@ from database_chroot import Failed
 from scenario.wait import until
 
 # The other tests restore with the newer MariaDB, so `make test-all` gives this one the older.
-every_server = pytest.mark.parametrize("site", ["bookworm", *in_faults("sid", "trixie")], indirect=True)
+every_server = pytest.mark.parametrize(
+    "site", ["bookworm", *in_faults("sid", "mysql-8.0", "trixie")], indirect=True
+)
 
 
 def contents(folder):
@@ -121,7 +123,7 @@ def test_writes_that_no_binlog_has_end_a_timeline(site, how):
     if how == "reset":
         site.stop_archiver()
         site.insert(3)
-        site.query("RESET MASTER" if site.flavour == "mariadb" else "RESET BINARY LOGS AND GTIDS")
+        site.query("RESET BINARY LOGS AND GTIDS" if site.suite == "sid" else "RESET MASTER")
     else:
         site.restart(logged=False)
         site.wait_told("[binlog-off]")

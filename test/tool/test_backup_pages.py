@@ -94,7 +94,7 @@ def test_a_replica_that_is_ahead_of_a_restore_stops_until_it_is_seeded_again(sit
     replica.wait_status("Got fatal error 1236")
 
 
-@pytest.mark.parametrize("site", ["sid"], indirect=True)
+@pytest.mark.parametrize("site", ["sid", "mysql-8.0"], indirect=True)
 def test_without_gtids_a_commit_of_mysql_is_named_by_its_place(site):
     site.restart(gtid_mode="OFF")
     site.backup()
@@ -105,7 +105,7 @@ def test_without_gtids_a_commit_of_mysql_is_named_by_its_place(site):
     assert site.rows() == [1, 2, 3]
 
 
-@pytest.mark.parametrize("site", ["sid"], indirect=True)
+@pytest.mark.parametrize("site", ["sid", "mysql-8.0"], indirect=True)
 def test_mysql_gives_no_gtid_twice_and_lacks_one_in_every_replica(site):
     site.restart(gtid_mode="ON", enforce_gtid_consistency="ON")
     site.backup()

@@ -6,7 +6,7 @@ import os
 
 import pytest
 from backup_site import PLACE
-from chroots import AFFORDED
+from chroots import EACH_SERVER
 from database_chroot import Failed
 
 from hadb_core.backup import dumps
@@ -57,7 +57,7 @@ def test_a_backup_with_holes_is_planned_by_its_lengths(small):
             restore(test=True)
 
 
-@pytest.mark.parametrize("small", AFFORDED, indirect=True)
+@pytest.mark.parametrize("small", EACH_SERVER, indirect=True)
 def test_a_backup_stops_when_its_directory_fills_up(small):
     (small.work / "run/progress").write_text(f"fallocate -l {800 - 90}M /run/site/filler")
     with pytest.raises(Failed, match="MiB free.*keep fewer"):

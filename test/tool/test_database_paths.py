@@ -8,7 +8,7 @@ import shutil
 import signal
 
 import pytest
-from chroots import AFFORDED, SERVERS, WITH_MARIADB
+from chroots import EACH_SERVER, SERVERS, WITH_MARIADB
 from database_agent import Database
 from database_chroot import Node, small, wait_for_end
 from plain_server import blocks
@@ -40,7 +40,7 @@ ENCRYPTED = {
 }
 
 
-@pytest.fixture(params=AFFORDED)
+@pytest.fixture(params=EACH_SERVER)
 def node(request, tmp_path):
     made = Node(request.param, tmp_path)
     yield made

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from chroots import AFFORDED, SERVERS
+from chroots import EACH_SERVER, SERVERS
 from database_chroot import Node, small
 
 FILE = "/etc/hadb/my.cnf"
@@ -37,7 +37,7 @@ def _configured(node: Node, test: bool = False, **changed: Any) -> dict[str, Any
     )
 
 
-@pytest.mark.parametrize("node", AFFORDED, indirect=True)
+@pytest.mark.parametrize("node", EACH_SERVER, indirect=True)
 def test_a_file_that_the_server_refuses_never_replaces_one_that_works(node: Node) -> None:
     assert _configured(node)["result"]
     file = node.work / "etc/my.cnf"

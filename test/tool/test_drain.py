@@ -62,7 +62,7 @@ def test_one_connection_without_a_temporary_table_tells_whether_commits_stall(si
     waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for % lock'"
     with site.connect() as connection, connection.cursor() as cursor:
         cursor.execute(lock)
-        writer = site.spawn("mysql", "--no-defaults", "--comments", f"--execute={statement}")
+        writer = site.spawn("mysql", "--comments", f"--execute={statement}")
         until(lambda: site.query(waiting)[0][0], PATIENCE, "the writer does not wait", 0.2)
         said = site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", WATCH])
     assert json.loads(said.stdout) == [code, True]

@@ -38,9 +38,9 @@ def ready(lab):
     """Return the active node, once the other can take over."""
     active = wait_whole(lab).home("db-server")
     until(
-        lambda: not lab.ask(active, "hadb-status", check=False).returncode,
+        lambda: "can take over" in lab.ask(active, "hadb-status", check=False).stdout,
         FAILOVER,
-        "the cluster is not OK",
+        "no node can take over",
         2,
     )
     return active

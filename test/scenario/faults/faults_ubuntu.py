@@ -30,8 +30,7 @@ PILLAR = {
 }
 _SECONDS = 300
 _NO_IFUPDOWN = "rm -r /etc/network/interfaces*; apt-get -qq purge ifupdown"
-_NETPLAN = """set -e; echo 'deb [trusted=yes] file:/srv/trixie ./' >/etc/apt/sources.list.d/more.list
-apt-get -qq update; apt-get -qq install netplan.io; {no_ifupdown}
+_NETPLAN = """set -e; apt-get -qq install netplan.io; {no_ifupdown}
 umask 077
 echo 'network: {{version: 2, ethernets: {{vec0: {{addresses: [{address}/24]}}}}}}' >/etc/netplan/50-site.yaml
 netplan apply"""
@@ -58,10 +57,15 @@ def with_networkd(lab: Lab) -> None:
     _manage(lab, _NETWORKD)
 
 
+def with_netplan(lab: Lab, *offered: str) -> None:
+    """Have Netplan manage the network of blank nodes, and offer them further packages."""
+    debian.offer(lab, "trixie", "install", "netplan.io", *offered)
+    _manage(lab, f"{debian.using('trixie')}; {_NETPLAN}")
+
+
 def as_ubuntu(lab: Lab) -> None:
     """Give blank nodes Netplan, MariaDB's real AppArmor profile, keys for encryption, and a vendor's multipath.conf."""
-    debian.offer(lab, "trixie", "install", "netplan.io")
-    _manage(lab, _NETPLAN)
+    with_netplan(lab)
     profile = debian.file_of("sid", "mariadb-server", _PROFILE)
     for node in lab.nodes:
         ssh.send(lab.run, node, profile, "tee", _PROFILE)

@@ -42,7 +42,7 @@ def test_plan_of_a_smaller_count_is_the_beginning_of_the_greater_one() -> None:
 
 
 def test_plan_is_the_same_in_another_process_with_other_hashes() -> None:
-    path = os.pathsep.join(str(ROOT / part) for part in ("_utils", "test/lab", "test"))
+    path = os.pathsep.join(str(ROOT / part) for part in ("_utils", "test/lab", "test", "test/tool"))
     said = {
         subprocess.run([sys.executable, "-m", "scenario.chaos", "--seed", "3", "--count", "40", "--dry-run"], check=True, cwd=ROOT,
                        capture_output=True, text=True, env={**os.environ, "PYTHONHASHSEED": hashes, "PYTHONPATH": path}).stdout
