@@ -79,6 +79,8 @@ def test_the_status_points_to_an_entry(where: str) -> None:
 
 def test_no_page_has_a_commit_hash_or_a_traceback() -> None:
     texts = {page.name: page.read_text(encoding="utf-8") for page in pages()}
+    # Sites pin a release by its commit.
+    texts["CHANGELOG.md"] = re.sub(r"(?m)^Commit `\w+`\.$", "", texts["CHANGELOG.md"])
     found = [
         (name, one) for name, text in texts.items() for one in HASH.findall(text) + TRACEBACK.findall(text)
     ]
