@@ -255,7 +255,7 @@ SITES = (
          prepared=faults_specification.prepare, checked=faults_specification.serves_a_cloud),
     Site("past", "nodes with a volume group and a LUN of their own, `skip_kpartx`, dracut, Rust's coreutils", _add_own_lun,
          faults_past.PILLAR, build=1200.0, more=faults_past.SCENARIOS, prepared=faults_past.prepare,
-         checked=faults_past.is_as_it_was),
+         finished=faults_past.use_rust_coreutils, checked=faults_past.is_as_it_was),
     Site("large", "32 LUNs with 8 paths each, a thin volume of 10 TB, 100 accounts with 20 addresses each, 20,000 tables", _enlarge, {
         "hadb:storage:luns": [{"wwid": f"36001405{_serial(number)[:25]}"} for number in range(_LUNS)],
         **{f"hadb:database:accounts:{name}": account for name, account in _accounts().items()},

@@ -128,11 +128,11 @@ bounded() {
     fi
 }
 
-# write_block FILE: for `bounded`; a synchronous write past the page cache. Where the server's account can write, a link
-# or a FIFO may have taken the file's name.
+# write_block FILE: for `bounded`; a write that ends when the disk has it. Where the server's account can write, a link
+# or a FIFO may have taken the file's name. Not oflag=direct, with which Rust's dd fails on a healthy disk.
 write_block() {
     if [ -L "$1" ] || { [ -e "$1" ] && [ ! -f "$1" ]; }; then rm -rf -- "$1"; fi
-    exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag=direct,sync,nofollow,nonblock conv=notrunc
+    exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag=sync,nofollow,nonblock conv=notrunc
 }
 
 bounded_over() {

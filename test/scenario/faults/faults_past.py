@@ -7,9 +7,10 @@ import time
 from hadblab import ssh
 from scenario import debian
 from scenario.at_once import of_each
+from scenario.faults.faults_database import hang_server
 from scenario.formula import pillars
 from scenario.lab import Lab
-from scenario.scenario import COLD_START, Scenario
+from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage
 
 SERIALS = {"db1": "2".ljust(32, "0"), "db2": "4".ljust(32, "0")}
@@ -35,7 +36,8 @@ systemctl restart multipathd; udevadm wait --timeout=60 /dev/disk/by-id/dm-uuid-
 map=/dev/mapper/$(dmsetup info -c --noheadings -o name -u mpath-{wwid}); mkfs.ext4 -q $map; mkdir /srv/other
 printf '%s\\n' '/dev/system/home /home ext4 defaults 0 2' "$map /srv/other ext4 _netdev 0 2" >>/etc/fstab
 systemctl daemon-reload; mount --all"""
-_RUST = """for one in $(dpkg -L coreutils | sed -n s,^/usr/bin/,/usr/lib/cargo/bin/coreutils/,p); do
+# That build lacks stdbuf, which stays GNU's.
+_RUST = """for one in $(dpkg -L coreutils | sed -n '/stdbuf/!s,^/usr/bin/,/usr/lib/cargo/bin/coreutils/,p'); do
 [ ! -e $one ] || echo $one; done"""
 _IN_THE_IMAGE = {
     "db1": "cd $(mktemp -d); unmkinitramfs /boot/initrd.img-$(uname -r) .",
@@ -55,11 +57,16 @@ def prepare(lab: Lab) -> None:
         for path, text in _FILES.items():
             ssh.send(lab.run, node, text.encode(), "install", "-Dm644", "/dev/stdin", path)
         lab.ask(node, _PAST.format(generator=_GENERATORS[node], wwid=_WWIDS[node]), timeout=_SECONDS)
-        lab.ask(node, f"ln --symbolic --force $({_RUST}) /usr/bin; sync", timeout=_SECONDS)
 
     of_each(lab.nodes, change)
     with pillars.saying(lab, {_EXTRA: pillars.GONE}):
         assert _EXTRA in str(said := lab.runner("check")), said
+
+
+def use_rust_coreutils(lab: Lab) -> None:
+    """Only after the build: those of Debian 13 lack `mkdir -Z`, which MariaDB's package needs."""
+    script = f"ln --symbolic --force $({_RUST}) /usr/bin && sync"
+    of_each(lab.nodes, lambda node: lab.ask(node, script, timeout=_SECONDS))
 
 
 def is_as_it_was(lab: Lab) -> None:
@@ -98,4 +105,7 @@ def reboot_both(stage: Stage) -> None:
     stage.writer.wait_writing(time.monotonic(), COLD_START)
 
 
-SCENARIOS = (Scenario("both rebooted together", reboot_both, budget=COLD_START),)
+SCENARIOS = (
+    Scenario("both rebooted together", reboot_both, budget=COLD_START),
+    Scenario("server hung", hang_server, budget=FAILOVER, explained=("db-server",)),
+)
