@@ -76,7 +76,7 @@ def is_as_it_was(lab: Lab) -> None:
         assert (home, other[:-1]) == ("/dev/mapper/system-home", "/dev/mapper/mpath")
         maps = lab.ask(node, "multipathd show maps raw format '%w %Q'").stdout
         assert f"{_WWIDS[node]} on" in maps and f"{lab.storage['luns'][0]['wwid']} on" not in maps, maps
-        assert "uutils" in lab.ask(node, "timeout --version").stdout
+        assert lab.ask(node, "readlink -f /usr/bin/timeout").stdout == "/usr/bin/coreutils\n"
         same = " && ".join(f"cmp {file} /{file}" for file in _COPIED)
         lab.ask(node, f"{_IN_THE_IMAGE[node]} && {same}", timeout=_SECONDS)
     _overrule(lab)
