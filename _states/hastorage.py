@@ -76,6 +76,7 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         ):
             steps.append(Step("start_multipathd", "service multipathd", "stopped or disabled", "running and enabled"))
         seen = __salt__["halvm.paths"](shared)
+        # A map that has another name is renamed only when multipathd reads its files.
         steps += [
             Step("make_map", f"LUN {lun['wwid']} multipath map", lun["multipath"], f"/dev/mapper/{lun['wwid']}",
                  {"wwid": lun["wwid"]}, each="wwid")
@@ -150,6 +151,7 @@ def lvm_configured(name, vg, luns, multipath=True, auto_activation_volume_list=(
         in_use = {other: lvs for other, lvs in __salt__["halvm.vgs_in_use"]().items() if other != vg}
         lvm_config.check_lists(volume_list, auto_activation_volume_list, in_use, vg)
         site, wwids = __salt__["hastorage.lvm_site"](), [lun["wwid"] for lun in luns] if multipath else []
+        # Devices files came with --setautoactivation.
         if not site["devices_file"] and not _is_built():
             raise lvm_site.too_old()
         lvm_site.check(site["lists"], wwids, vg)

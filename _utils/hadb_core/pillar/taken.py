@@ -96,7 +96,7 @@ def _list(value: Any, schema: Schema) -> Any:
     if not isinstance(value, list):
         return value
     read = [taken(one, items) for one in readers.once(value) if one is not None]
-    # One LUN in two spellings was taken for two, and is refused.
+    # Who writes one LUN in two spellings means two LUNs, so that stays a fault.
     return read if items.get("type") == "object" else readers.once(read)
 
 

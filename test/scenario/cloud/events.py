@@ -37,12 +37,14 @@ def keep(event, clients, pauses, **counts):
 def ready(lab):
     """Return the active node, once the other can take over."""
     active = wait_whole(lab).home("db-server")
-    until(
-        lambda: "can take over" in lab.ask(active, "hadb-status", check=False).stdout,
-        FAILOVER,
-        "no node can take over",
-        2,
-    )
+    # A node's own backup directory lacks the other's backups, which is a warning after a move.
+    may_warn = "directory" in lab.pillar.get("backup", {})
+
+    def is_ready():
+        status = lab.ask(active, "hadb-status", check=False)
+        return not status.returncode or (may_warn and "can take over" in status.stdout)
+
+    until(is_ready, FAILOVER, "the cluster is not OK", 2)
     return active
 
 
