@@ -138,8 +138,8 @@ def is_greeted(client: socket.socket) -> bool:
 @MARIADB
 def test_clients_of_every_vip_wait_for_the_server(site: Site) -> None:
     site.configure(extra_port=site.port + 1)
-    for vip in (VIP, VIP6):
-        site.address("start", vip)
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(site.address, ["start"] * 2, (VIP, VIP6)))
     waiting = [site.connect(), site.connect(VIP6), site.connect(port=site.port + 1)]
     assert not (site.db.run / "mysqld/mysqld.sock").exists()
     site.db.started()
@@ -309,6 +309,24 @@ def test_a_vip_that_leaves_lets_a_transaction_end_and_spares_the_other_vip(site:
         stop.result()
     assert other.query("SELECT * FROM t") == 1
     assert site.warnings() == ""
+
+
+def test_a_session_whose_ping_was_dropped_goes_at_once_and_an_idle_one_gets_its_time(site: Site) -> None:
+    site.serve()
+    idle, pinging = site.login(), site.login()
+    # Here no session is ever quiet for long enough.
+    leave = (
+        "from hadb_core.port import __main__ as port, drain; drain._QUIET = drain.LONGEST = 30; "
+        f"port.main('leave', '{VIP}', 'true')"
+    )
+    with ThreadPoolExecutor() as pool:
+        drain = pool.submit(site.db.inside, ["python3", "-B", "-c", leave], {"PYTHONPATH": "/mnt/_utils"})
+        with pytest.raises(pymysql.OperationalError):
+            while not drain.done():
+                pinging.ping(reconnect=False)
+        with idle:
+            assert idle.query("SELECT 2") == 1
+        assert drain.result().returncode == 0
 
 
 @pytest.mark.parametrize("first", ["BEGIN", "INSERT INTO t VALUES (1)"])

@@ -21,7 +21,7 @@ from hadb_core.port.session import OK_PACKETS, Session
 
 LONGEST = 2.0
 """Seconds. A client whose SYNs are dropped sends the last one after 7; by then the VIP has to have moved."""
-# A client that has been quiet for less may be between its ping and its first statement.
+# A client that has been quiet for less may be between its ping and its first statement, unless that ping was dropped.
 _QUIET = 0.5  # s
 # InnoDB renews INNODB_TRX only when nobody has read it for 0.1 s.
 _BETWEEN_READS = 0.11  # s
@@ -31,7 +31,7 @@ _BUSY = """SELECT SUBSTRING_INDEX(HOST, ':', -1) FROM information_schema.PROCESS
 _MANY = 100  # sessions; to close more would lengthen the pause
 # Seconds: a fifth of the action's timeout, which ocf:hadb:address allows for it.
 _LONGEST_THINNING = int(os.environ.get("OCF_RESKEY_CRM_meta_timeout", "60000")) / 5000  # noqa: SIM112
-_LONGEST_LOGIN = 3.0  # s
+_LONGEST_LOGIN, _LONGEST_LOGIN_AMONG_MANY = 1.0, 3.0  # s; a server that hangs serves no client meanwhile
 _MOST_LOST = 1.5  # s that a transaction gets back at most; a server that hangs is awaited so much longer
 _FIRST_RETRANSMISSION = 0.25  # s after a client's packet; each further one takes twice as long
 
@@ -74,9 +74,7 @@ def drained(ours: Instance, vips: Sequence[str], *, leaving: bool) -> Iterator[N
     vips = [sockets.canonical(vip) for vip in vips]
     with _together():
         sessions = _Sessions(instance.server() or instance.holder(), vips)
-        if leaving and len(sessions.open) > _MANY and ours.is_served():
-            with contextlib.suppress(HadbError, OSError):
-                _thin_out(sessions, DbSession(ours.socket))
+        server = _prepared(sessions, ours, leaving=leaving)
     with contextlib.ExitStack() as gates:
         for listener, vip in itertools.product(sessions.listeners, vips):
             if _is_reached_by(listener, vip):
@@ -84,7 +82,7 @@ def drained(ours: Instance, vips: Sequence[str], *, leaving: bool) -> Iterator[N
         if ours.is_served():
             with contextlib.suppress(HadbError, OSError), _within(LONGEST + _MOST_LOST):
                 answers = gates.enter_context(tap.opened(tap.BOTH_WAYS, OK_PACKETS))
-                _close_between_transactions(sessions, DbSession(ours.socket), answers)
+                _close_between_transactions(sessions, server, answers)
         sessions.find_new()
         for session in sessions.open.values():
             session.close()
@@ -103,35 +101,45 @@ def _together() -> Iterator[None]:
             fcntl.flock(drains, fcntl.LOCK_EX)
 
 
+def _prepared(sessions: _Sessions, ours: Instance, *, leaving: bool) -> DbSession:
+    """Do what can be done while clients still work, and return a connection to the server."""
+    if sessions.open and ours.is_served():
+        server, are_many = DbSession(ours.socket), leaving and len(sessions.open) > _MANY
+        with contextlib.suppress(HadbError, OSError):
+            answer = []
+            with _within(_LONGEST_LOGIN_AMONG_MANY if are_many else _LONGEST_LOGIN):
+                answer = server.rows("SELECT 1")
+            if answer:
+                with _within(_LONGEST_THINNING):
+                    if are_many:
+                        _thin_out(sessions, server)
+                    return server
+    # One that was interrupted would answer the question before.
+    return DbSession(ours.socket)
+
+
 def _thin_out(sessions: _Sessions, server: DbSession) -> None:
-    """Close the idle sessions while clients still work, and wait until the server is done with them."""
-    answer = []
-    with _within(_LONGEST_LOGIN):
-        answer = server.rows("SELECT 1")
-    # A server that hangs serves no client meanwhile.
-    if not answer:
-        return
-    with _within(_LONGEST_THINNING):
-        staying, before = _connected(server), math.inf
-        asked_at, busy = _busy_ports(server)
-        for session in list(sessions.open.values()):
-            if str(session.client_port) not in busy and _is_quiet(session.quiet_for(), asked_at):
-                sessions.close(session)
-                staying -= 1
-        # Clients may open new ones.
-        while (left := _connected(server)) > staying + _MANY or left < before:
-            before = left
-            time.sleep(_BETWEEN_READS)
-        server.close()
+    """Close the idle sessions, and wait until the server is done with them."""
+    staying, before = _connected(server), math.inf
+    with _turn_to_ask() as asked_at:
+        busy = _busy_ports(server)
+    for session in list(sessions.open.values()):
+        if str(session.client_port) not in busy and _is_quiet(session.quiet_for(), asked_at, _QUIET):
+            sessions.close(session)
+            staying -= 1
+    # Clients may open new ones.
+    while (left := _connected(server)) > staying + _MANY or left < before:
+        before = left
+        time.sleep(_BETWEEN_READS)
 
 
 def _connected(server: DbSession) -> int:
     return int(server.rows("SHOW GLOBAL STATUS LIKE 'Threads_connected'")[0][1])
 
 
-def _is_quiet(quiet_for: float, asked_at: float) -> bool:
+def _is_quiet(quiet_for: float, asked_at: float, at_least: float) -> bool:
     # What the server has said holds only for a session that has been quiet since.
-    return quiet_for >= max(_QUIET, time.monotonic() - asked_at)
+    return quiet_for >= max(at_least, time.monotonic() - asked_at)
 
 
 def _is_reached_by(listener: socket.socket, vip: str) -> bool:
@@ -166,32 +174,41 @@ def _close_between_transactions(sessions: _Sessions, server: DbSession, answers:
     while sessions.open or sockets.with_waiting(sessions.listeners):
         for session in sessions.open.values():
             session.drop_pings()
-        # Before the server is asked: such a session stands still, so the answer holds for it.
-        held_up = {session for session in sessions.open.values() if session.is_held_up()}
-        if time.monotonic() > began + LONGEST + lost and not held_up:
-            return
-        asked_at, busy = _busy_ports(server)
+        with _turn_to_ask() as asked_at:
+            # Before the server is asked: such a session stands still, so the answer holds for it.
+            held_up = {session for session in sessions.open.values() if session.is_held_up()}
+            may_have_selected = {session for session in held_up if session.drops_select}
+            if asked_at > began + LONGEST + lost and not may_have_selected:
+                return
+            busy = _busy_ports(server)
         for ok in tap.segments(answers):
             if answered := sessions.open.get((ok.source, ok.destination)):
                 answered.hear(ok.payload)
         for session in list(sessions.open.values()):
             quiet, is_busy = session.quiet_for(), session.has_begun or str(session.client_port) in busy
-            if quiet == math.inf or (not is_busy and _is_quiet(quiet, asked_at)):
+            is_idle = not is_busy and _is_quiet(quiet, asked_at, 0 if session in held_up else _QUIET)
+            if quiet == math.inf or is_idle:
                 sessions.close(session)
-            elif is_busy and session in held_up:
+            elif is_busy and session in may_have_selected:
                 # That `SELECT 1` is part of a transaction, which gets back the time until it is sent again.
                 session.let_select_through()
                 lost = max(lost, 2 * quiet + _FIRST_RETRANSMISSION)
         sessions.find_new()
 
 
-def _busy_ports(server: DbSession) -> tuple[float, set[str]]:
-    """Return when the server was asked, and the client ports of its sessions with a statement or a transaction."""
+@contextlib.contextmanager
+def _turn_to_ask() -> Iterator[float]:
+    """Give the time from which on :func:`_busy_ports` has a fresh answer."""
     with open(f"{instance.STATE}/port.reader", "wb") as turn:
         # Each VIP has a drain of its own.
         fcntl.flock(turn, fcntl.LOCK_EX)
         time.sleep(_BETWEEN_READS)
-        return time.monotonic(), {row[0] for row in server.rows(_BUSY)}
+        yield time.monotonic()
+
+
+def _busy_ports(server: DbSession) -> set[str]:
+    """Return the client ports of the sessions with a statement or a transaction."""
+    return {row[0] for row in server.rows(_BUSY)}
 
 
 class _TimeIsUp(BaseException):

@@ -58,36 +58,39 @@ class Session:
 
     has_begun
         Whether the last OK said that a transaction is open; InnoDB knows of one only from its first table on.
+    drops_select
+        Whether ``SELECT 1`` counts as a ping.
     """
 
     def __init__(self, connection: socket.socket) -> None:
         self._socket = connection
         address, self.client_port = connection.getpeername()[:2]
         self.ends = sockets.endpoint(connection), (sockets.canonical(address), self.client_port)
-        self.has_begun = False
-        self._is_filtered = self._needs_select = False
-        self._drops_before_select: int | None = None
+        self.has_begun = self.drops_select = self._needs_select = False
+        self._drops_before: int | None = None
 
     def drop_pings(self) -> None:
         """Let no ping through from now on."""
-        if not self._is_filtered:
+        if self._drops_before is None:
+            self._drops_before = self._drops()
             self._filter()
 
     def hear(self, ok_packet: bytes) -> None:
         """Take note of an OK. From the first end of a transaction on, ``SELECT 1`` is dropped too."""
         self.has_begun = bool(ok_packet[_STATUS] & _IN_TRANSACTION)
-        if not (self.has_begun or self._needs_select) and self._drops_before_select is None:
-            self._drops_before_select = self._drops()
+        if not (self.has_begun or self._needs_select or self.drops_select):
+            self.drops_select = True
             self._filter(*_DROP_SELECT)
 
     def is_held_up(self) -> bool:
-        """Return whether a packet was dropped that may be a ``SELECT 1``."""
-        return self._drops_before_select is not None and self._drops() > self._drops_before_select
+        """Return whether its client waits for the answer to a packet that was dropped."""
+        return self._drops_before is not None and self._drops() > self._drops_before
 
     def let_select_through(self) -> None:
         """For good. The client's TCP sends the dropped one again."""
-        self._needs_select, self._drops_before_select = True, None
+        self._needs_select, self.drops_select = True, False
         self._filter()
+        self._drops_before = self._drops()
 
     def quiet_for(self) -> float:
         """Return the seconds without data either way; endless where the client has left."""
@@ -104,7 +107,6 @@ class Session:
 
     def _filter(self, *more: bpf.Instruction) -> None:
         sockets.attach(self._socket, (*_PAYLOAD_LENGTH, *more, *_DROP_PING))
-        self._is_filtered = True
 
     def _drops(self) -> int:
         return int(_DROPS.unpack(self._socket.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, _DROPS.size))[0])
