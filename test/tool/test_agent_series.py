@@ -89,6 +89,16 @@ def test_a_newer_server_that_has_touched_nothing_leaves_the_data_to_the_older_on
     assert pair.has_all_rows()
 
 
+def test_the_version_of_a_replaced_program_does_not_count(pair):
+    assert pair.old.does("stop") == SUCCESS
+    remembered = pair.old.run / "hadb/agents/db-server.version"
+    assert "Ver 10.11" in remembered.read_text()
+    (pair.new.run / "hadb/agents").mkdir(parents=True, exist_ok=True)
+    shutil.copy(remembered, pair.new.run / "hadb/agents")
+    pair.move(pair.new).started()
+    assert (pair.new.node.work / "dbmnt/mysql/.hadb-series").read_text() == "11.8\n"
+
+
 def test_the_monitor_notes_the_series_of_a_server_that_an_earlier_release_has_started(pair):
     note = pair.old.node.work / "dbmnt/mysql/.hadb-series"
     note.unlink()

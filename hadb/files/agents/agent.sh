@@ -109,8 +109,12 @@ port_held() {
         [ "$port_name" = hadb-port ] && lives "$port_holder"
 }
 
+# The agents of all VIPs come here at once, and only the first has to start Python.
 hold_port() {
-    port_held || { port 10 hold && port_held; }
+    port_held || {
+        flock --timeout 12 9
+        port_held || { port 10 hold 9<&- && port_held; }
+    } 9<"$0"
 }
 
 # bounded SECONDS COMMAND...: 124 when the command did not end in time. timeout(1) waits for a command that it cannot
