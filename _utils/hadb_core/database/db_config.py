@@ -18,6 +18,9 @@ NEEDS = "# directory: "
 
 FILES_PER_CONNECTION = 5  # MariaDB wants max_connections * 5 files (mysqld.cc), MySQL less
 LEAST_FILES = 32768
+# Pages a second. What is changed faster piles up in the buffer pool, and lengthens a stop or a recovery. MariaDB's own
+# 200 are one spinning disk's; MySQL 8.4 has 10000.
+_IO_CAPACITY = 2000
 
 # A value up to its comment, which begins at any # outside of quotes.
 _UNCOMMENTED = re.compile(r"""(?:[^#'"]|'(?:\\.|[^'])*'?|"(?:\\.|[^"])*"?)*""")
@@ -142,6 +145,9 @@ def effective(server: Server) -> dict[str, str | None]:
         chosen[loose + name] = said
     connections = int(chosen.get("max_connections", "0") or 0)
     chosen.setdefault("open_files_limit", str(max(LEAST_FILES, FILES_PER_CONNECTION * connections)))
+    # A site's innodb_io_capacity_max may be lower.
+    if server.flavour == "mariadb" and not any("innodb_io_capacity" in name for name in chosen):
+        chosen["innodb_io_capacity"] = str(_IO_CAPACITY)
     chosen.update({name: value for name, (value, _) in db_settings.DURABLE.items()})
     return chosen
 

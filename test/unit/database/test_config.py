@@ -116,6 +116,11 @@ def test_enough_files_for_every_connection() -> None:
     assert _with(max_connections=10000, open_files_limit=60000)["open_files_limit"] == "60000"
 
 
+@pytest.mark.parametrize("name", ["innodb_io_capacity", "loose-innodb-io-capacity", "innodb_io_capacity_max"])
+def test_a_site_that_knows_its_array_gets_no_io_capacity_of_hadb(name: str) -> None:
+    assert [value for key, value in _with(**{name: 400}).items() if "io_capacity" in key] == ["400"]
+
+
 def test_mysql_gets_its_own_names_and_no_second_port() -> None:
     chosen = _with("mysql", **{"innodb-log-file-size": "96M"})
     assert chosen["innodb_redo_log_capacity"] == "96M" and "innodb_log_file_size" not in chosen
@@ -140,6 +145,7 @@ skip_name_resolve = ON
 default_storage_engine = InnoDB
 max_connections = 4096
 open_files_limit = 32768
+innodb_io_capacity = 2000
 innodb_flush_log_at_trx_commit = 1
 sync_binlog = 1
 innodb_doublewrite = ON
@@ -185,7 +191,7 @@ port = 3306
 skip_name_resolve = ON
 default_storage_engine = InnoDB
 {}open_files_limit = {}
-innodb_flush_log_at_trx_commit = 1
+{}innodb_flush_log_at_trx_commit = 1
 sync_binlog = 1
 innodb_doublewrite = ON
 innodb_flush_method = O_DIRECT
@@ -208,7 +214,9 @@ innodb_flush_method = O_DIRECT
 def test_the_file_is_written_whole(flavour: str, settings: dict[str, Any], lines: str, files: int) -> None:
     found = db_config.render(server(flavour, **settings))
     durable = "innodb_doublewrite = ON\n" if "innodb_doublewrite" in settings else ""
-    want = FILE.format(f"{lines}{durable}", files)
+    want = FILE.format(
+        f"{lines}{durable}", files, "innodb_io_capacity = 2000\n" if flavour == "mariadb" else ""
+    )
     if durable:  # where the pillar named it, it keeps its place
         want = want.replace("sync_binlog = 1\n" + durable, "sync_binlog = 1\n")
     assert found == want
