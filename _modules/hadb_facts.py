@@ -21,14 +21,14 @@ from hadb_core import VERSION, files, notices
 from hadb_core.backup import restic
 from hadb_core.checks import fresh
 from hadb_core.database import db_config, db_paths, db_tls
-from hadb_core.effects import attributes, ports, server_paths
+from hadb_core.effects import attributes, db_drain, ports, server_paths
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
 from hadb_core.findings import DIGEST
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
-from hadb_core.process import runner
+from hadb_core.process import asking_once, runner
 from hadb_core.storage import reservation
 
 __virtualname__ = "hadb"
@@ -52,7 +52,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
         ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
-        ``offsite``, ``feature_set``.
+        ``offsite``, ``feature_set``, ``switchover``.
     pillar
         What counts besides the minion's own for this job, as for ``state.apply``.
 
@@ -75,7 +75,9 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
         settings = __salt__["hadb.document"]()
         if not settings.get("nodes"):
             raise Refused(__salt__["hadb.faults"]()[0])
-        return {**{topic: _gather(topic, settings) for topic in topics}, DIGEST: documents.digest(settings)}
+        with asking_once("crm_mon", "cibadmin", "crm_simulate"):
+            found = {topic: _gather(topic, settings) for topic in topics}
+        return {**found, DIGEST: documents.digest(settings)}
 
 
 def answering(addresses: list[str]) -> dict[str, str | None]:
@@ -319,6 +321,14 @@ def _backup(settings: Settings) -> dict[str, Any]:
     return {"last": __salt__["dbbackup.last"](), "unsaved": unsaved}
 
 
+def _switchover(settings: Settings) -> dict[str, Any]:
+    """Each node's share of the checks before a move. The active one's is small: it shares its CPU with the clients."""
+    run_all = __salt__["cmd.run_all"]
+    if fresh.node(run_all, settings).has_volume():
+        return {"is_drained": db_drain.is_drained(run_all, settings["database"]["socket"])}
+    return {topic: _gather(topic, settings) for topic in ("takeover", "unfit")}
+
+
 _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "system": _system,
     "luns": lambda settings: __salt__["halvm.luns"](),
@@ -333,6 +343,7 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "sbd": lambda settings: __salt__["sbd.status"](settings),
     "takeover": lambda settings: __salt__["pacemaker.takeover"](),
     "unfit": lambda settings: fresh.findings(__salt__["cmd.run_all"], settings, __pillar__),
+    "switchover": _switchover,
     "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),
     "backup": _backup,
     "feature_set": _feature_set,

@@ -7,11 +7,11 @@ checks the names that it is given, waits until the cluster has settled, and tell
 import time
 
 from hadb_core import AGENT_STATE, arguments, files
-from hadb_core.effects import journal, preference
+from hadb_core.effects import cluster, journal, preference
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
 from hadb_core.pacemaker.cib_group import GROUP
-from hadb_core.process import runner
+from hadb_core.process import asking_once, runner
 from hadb_core.resources import SERVER
 
 __virtualname__ = "pacemaker"
@@ -224,22 +224,24 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False, by="pacem
 
         salt db1 pacemaker.move db2
     """
-    _known(node)
-    objects = _objects(resource)
-    cib_change.refuse_placed(objects, resource, node)
-    if not _elsewhere(objects, resource, node):
+    with asking_once("cibadmin", "crm_mon"):
+        _known(node)
+        objects = _objects(resource)
+        cib_change.refuse_placed(objects, resource, node)
+        is_elsewhere = bool(_elsewhere(objects, resource, node))
+        if is_elsewhere and not force:
+            _refuse_unable(__salt__["pacemaker.takeover"](node, resource), resource)
+    if not is_elsewhere:
         return settled(timeout)
-    if not force:
-        _refuse_unable(__salt__["pacemaker.takeover"](node, resource), resource)
     if test:
         return {"would": f"move {resource} to {node}"}
     begun, killed = time.monotonic(), files.changed(_KILLED)
     journal.note(by, f"{resource} moves to {node}")
     lacking = preference.move(__salt__["cmd.run_all"], resource, node, timeout)
-    moving = time.monotonic() - begun
-    answer = settled(max(timeout - moving, 0))
-    answer["waited"] = round(answer["waited"] + moving, 1)
-    lacking += answer["lacking"] + _elsewhere(objects, resource, node)
+    if lacking or not _rests(objects, resource, node):
+        lacking += settled(max(begun + timeout - time.monotonic(), 0))["lacking"]
+        lacking += _elsewhere(objects, resource, node)
+    answer = {"waited": round(time.monotonic() - begun, 1)}
     if files.changed(_KILLED) != killed:
         answer["killed"] = True
     return {**answer, "settled": not lacking, "lacking": lacking}
@@ -426,6 +428,15 @@ def _refuse_unable(answer, resource):
             f"{answer['node']} could not run {resource}, so nothing was moved: {reasons}",
             f"{remedies}; or force=True",
         )
+
+
+def _rests(objects, resource, node):
+    """Return whether a resource is on a node and stays. ``crm_resource --wait`` takes 2 s even on an idle cluster."""
+    run_all = __salt__["cmd.run_all"]
+    with asking_once("cibadmin", "crm_mon"):
+        if cib_status.unsettled(_status(), None) or _elsewhere(objects, resource, node):
+            return False
+        return not cluster.simulated(run_all, cluster.cib(run_all))
 
 
 def _elsewhere(objects, resource, node):

@@ -53,7 +53,8 @@ def switchover(
 
         salt-run hadb.switchover
     """
-    pair = Pair(__opts__, cluster, to)
+    # With a new series, a backup lies between the checks and the move.
+    pair = Pair(__opts__, cluster, to, moves=not (force or major))
     to = pair.known(to or pair.passive)
     if to == pair.active:
         return {"result": f"{to} has the database already"}

@@ -47,10 +47,17 @@ class Pair:
         What the operator has named; a node that is not the master's own cluster's says which cluster is meant.
     alone
         Nobody else configures the cluster while this process lives; a backup does not mind.
+    moves
+        The database is about to move, so the first job also makes the checks for that, on both nodes at once.
     """
 
     def __init__(
-        self, opts: Mapping[str, Any], cluster: str | None, node: str | None = None, alone: bool = True
+        self,
+        opts: Mapping[str, Any],
+        cluster: str | None,
+        node: str | None = None,
+        alone: bool = True,
+        moves: bool = False,
     ) -> None:
         self._opts = opts
         self._open(cluster)
@@ -60,10 +67,12 @@ class Pair:
             raise HadbError("\n".join(self._master["hadb.faults"]()))
         if alone:
             turn.take(turn.path(self._opts["cachedir"], self._minions.values()), within=0)
-        self._facts = {node: known for node, known in self._asked().items() if self._is_member(known)}
+        self._facts = {node: known for node, known in self._asked(moves).items() if self._is_member(known)}
         if not self._facts:
             raise HadbError("no node reports the cluster's status: `salt-run hadb.status` says why")
-        self._seen = next(iter(self._facts.values()))
+        self._seen = max(self._facts.values(), key=lambda known: "takeover" in known)
+        if "takeover" not in self._seen:
+            self._seen["takeover"] = self.do("pacemaker.takeover")
         self.active: str = self._seen["takeover"]["active"]
         self.passive = self.other(self.active) if self.active else ""
 
@@ -72,10 +81,10 @@ class Pair:
         self.settings = self._master["hadb.document"]()
         self._minions = documents.minion_ids(self.settings) if self.settings.get("nodes") else {}
 
-    def _asked(self) -> dict[str, Any]:
+    def _asked(self, moves: bool) -> dict[str, Any]:
         """Return what both nodes know. A lost node is given up soon; one that is in the cluster may only be busy."""
-        topics = ["cluster", "takeover"]
-        facts: dict[str, Any] = self._master["hadb_master.facts"](topics, quick=True)
+        topics = ["cluster", "switchover" if moves else "takeover"]
+        facts = self._facts_of(topics, quick=True)
         for known in filter(self._is_member, facts.values()):
             for node, state in known["cluster"]["nodes"].items():
                 silent = facts.get(node, {}).get(MINION, {}).get("code") == SILENT
@@ -83,12 +92,19 @@ class Pair:
                     say(
                         f"{node} is in the cluster, but its Salt minion has not answered. Asking it again ..."
                     )
-                    return dict(self._master["hadb_master.facts"](topics))
+                    return self._facts_of(topics, quick=False)
         return facts
+
+    def _facts_of(self, topics: list[str], quick: bool) -> dict[str, Any]:
+        facts = self._master["hadb_master.facts"](topics, quick=quick)
+        # What is missing there is asked for when it is needed.
+        return {node: {**known, **known.get("switchover", {})} for node, known in facts.items()}
 
     @staticmethod
     def _is_member(known: Mapping[str, Any]) -> bool:
-        return MINION not in known and not any(map(is_error, known.values())) and known["cluster"]["running"]
+        if MINION in known or is_error(known["cluster"]) or is_error(known.get("takeover")):
+            return False
+        return bool(known["cluster"]["running"])
 
     @property
     def members(self) -> list[str]:
@@ -187,7 +203,7 @@ class Pair:
 
     def drain(self, test: bool = False) -> None:
         """Prepare the server for its stop. Raises HadbError while a long transaction runs."""
-        if self.active in self._facts:
+        if self.active in self._facts and not self._facts[self.active].pop("is_drained", False):
             self.do("dbinstance.drain", self.settings["database"]["socket"], test=test, through=self.active)
 
     def move(self, to: str, by: str, force: bool = False) -> dict[str, Any]:

@@ -66,7 +66,7 @@ def run(
     """
     programs, known = _KNOWN.get()
     question = (*argv, stdin)
-    done, why = known.get(question) or _salt(
+    done, why = (argv[0] in programs and known.get(question)) or _salt(
         run_all,
         list(argv),
         stdin=stdin,
@@ -106,7 +106,8 @@ def runner(functions: Callable[[], Mapping[str, RunAll]]) -> Callable[..., Resul
 @contextlib.contextmanager
 def asking_once(*programs: str) -> Iterator[None]:
     """Take what these programs have said for their answer to the same question, until this ends. For code that changes nothing."""
-    token = _KNOWN.set((programs, {}))
+    outer, known = _KNOWN.get()
+    token = _KNOWN.set(((*outer, *programs), known if outer else {}))
     try:
         yield
     finally:

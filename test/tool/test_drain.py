@@ -20,14 +20,23 @@ def site(request, tmp_path, templates):
     made.close()
 
 
+def is_drained(site):
+    ask = (
+        "from hadb_core.effects import db_drain; from hadb_core.process import directly; "
+        "print(db_drain.is_drained(directly, '/run/mysqld/mysqld.sock'))"
+    )
+    return site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", ask]).stdout.strip() == "True"
+
+
 def test_a_large_transaction_is_refused(site):
     with site.connect() as connection, connection.cursor() as cursor:
         cursor.execute("BEGIN")
         cursor.execute("INSERT INTO shop.sold (id) VALUES (0)")
-        assert site.call("dbinstance.drain") is None
+        assert site.call("dbinstance.drain") is None and is_drained(site)
         cursor.executemany("INSERT INTO shop.sold (id) VALUES (%s)", range(1, 10_001))
         with pytest.raises(Failed, match=f"roll back session {connection.thread_id()} of root.*10001 rows"):
             site.call("dbinstance.drain", test=True)
+        assert not is_drained(site)
 
 
 # The monitor's own code beside the server: what it reports once a look has found somebody waiting, or after 30 looks.

@@ -41,6 +41,11 @@ def long_running(run_all: RunAll, socket: str) -> list[dict[str, Any]]:
     return db_client.query(run_all, _LONG, socket)
 
 
+def is_drained(run_all: RunAll, socket: str) -> bool:
+    """Return whether there is nothing to refuse and nothing to flush."""
+    return not long_running(run_all, socket) and _dirty(run_all, socket) <= _CLEAN
+
+
 def flush(run_all: RunAll, socket: str) -> None:
     """Have the server write its changed pages, until few are left or they become no fewer."""
     least = _dirty(run_all, socket)

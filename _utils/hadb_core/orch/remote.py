@@ -16,7 +16,8 @@ SILENT = "it did not answer; is its salt-minion running?"
 # For how long a silent minion is waited for: so many times as long as the last one took that has answered, and so many seconds at least.
 _TIMES, _LEAST = 2, 4.0
 # A node that has no cluster to look at answers at once, which says nothing of how long the other one needs.
-_LEAST_ALONE = 15.0
+# Nor does the passive node of a healthy cluster: the active one shares its CPU with the clients.
+_LEAST_UNLESS_LOST = 15.0
 # What a minion puts before the message of a CommandExecutionError, which hadb's own errors are.
 _REFUSAL = "ERROR: "
 # How tracebacks name hadb's own errors; minions with the modules of 1.0.0 or older answer with those.
@@ -68,7 +69,8 @@ def in_time(
     for answer in answers:
         if answer:
             found.update(answer)
-            least = _LEAST if any(map(_has_looked, found.values())) else _LEAST_ALONE
+            is_lost = any(_has_looked(one) and not _sees_both_well(one) for one in found.values())
+            least = _LEAST if is_lost else _LEAST_UNLESS_LOST
             end = max(least, _TIMES * passed())
         if len(found) >= len(minions) or passed() > end:
             break
@@ -121,6 +123,15 @@ def _has_looked(answer: Mapping[str, Any]) -> bool:
     if isinstance(said, Mapping) and "cluster" in said:
         return bool(said["cluster"].get("running"))
     return not answer.get("retcode") and not str(said).startswith("UNKNOWN")
+
+
+def _sees_both_well(answer: Mapping[str, Any]) -> bool:
+    said = answer.get("ret")
+    if not isinstance(said, Mapping) or not (nodes := said.get("cluster", {}).get("nodes")):
+        return False
+    # With a long token a lost node stays online for a while, but the forecast knows.
+    is_ready = said.get("takeover", {}).get("ready", True)
+    return is_ready and all(node["online"] and not node["unclean"] for node in nodes.values())
 
 
 def _host(minion: str) -> str:

@@ -58,7 +58,11 @@ def changes(monkeypatch, tmp_path):
     nodes.settings["backup"] |= {"directory": "/backup", "offsite": {}}
 
     def ask(minions, function, **how):
-        if function in READS or how["arg"] in ([["cluster", "takeover"]], [["unfit"]]):
+        if function in READS or how["arg"] in (
+            [["cluster", "takeover"]],
+            [["cluster", "switchover"]],
+            [["unfit"]],
+        ):
             return nodes.cmd(minions, function, **how)
         raise Read if function.startswith(ONLY_READS) or (how["kwarg"] or {}).get("test") else Changed
 

@@ -84,6 +84,17 @@ def test_the_kernel_gets_time_to_ask_and_no_more(node, monkeypatch):
     assert len(node.ran) > 2
 
 
+@pytest.mark.parametrize(
+    ("is_active", "told"), [(True, {"is_drained": False}), (False, {"takeover": "?", "unfit": []})]
+)
+def test_before_a_switchover_the_passive_node_makes_the_costly_checks(monkeypatch, is_active, told):
+    one = Node(monkeypatch, **{"pacemaker.takeover": lambda: "?"})
+    monkeypatch.setattr("hadb_core.checks.node.Node.has_volume", lambda _: is_active)
+    monkeypatch.setattr(one.facts.fresh, "findings", lambda *_: [])
+    monkeypatch.setattr(one.facts.db_drain, "long_running", lambda *_: [{"id": 7}])
+    assert one.facts.facts(["switchover"])["switchover"] == told
+
+
 def test_a_topic_that_cannot_be_read_is_an_error_and_the_others_are_told(monkeypatch):
     def fails():
         raise CommandFailed(["wipefs"], 1, "", "I/O error")

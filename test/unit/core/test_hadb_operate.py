@@ -89,6 +89,44 @@ def test_the_database_moves_to_the_other_node_and_the_outage_is_told(operator: O
     assert operator.done == [("pacemaker.move", ["db2"])]
 
 
+def shares(active: Any, unfit: Any = ()) -> dict[str, Any]:
+    """Return both nodes' answers to the first question of a switchover."""
+    return {
+        "db1": {"cluster": cluster(), "switchover": active},
+        "db2": {"cluster": cluster(), "switchover": {"takeover": READY, "unfit": list(unfit)}},
+    }
+
+
+@pytest.mark.parametrize(
+    ("active", "between"),
+    [
+        ({"is_drained": True}, []),
+        ({"is_drained": False}, ["dbinstance.drain"]),
+        ({"error": "?"}, ["dbinstance.drain"]),
+    ],
+)
+def test_a_switchover_is_two_jobs_unless_the_server_needs_a_drain(
+    operator: Operator, active, between
+) -> None:
+    operator.nodes.answers["hadb_facts"] = shares(active)
+    assert operator.runner.switchover()["result"] == "db2 has the database"
+    assert operator.nodes.questions == ["hadb.facts", *between, "pacemaker.move"]
+
+
+def test_the_first_job_of_a_switchover_refuses_an_unfit_target(operator: Operator) -> None:
+    operator.nodes.answers["hadb_facts"] = shares(
+        {"is_drained": True}, [{"found": "no LUN", "remedy": "map it"}]
+    )
+    assert "nothing was moved: no LUN" in operator.runner.switchover()["error"]
+    assert operator.done == []
+
+
+def test_without_the_passive_nodes_answer_the_active_one_foresees_the_move(operator: Operator) -> None:
+    operator.nodes.answers["hadb_facts"] = {**shares({"is_drained": True}), "db2": SILENT}
+    operator.nodes.answers["pacemaker_takeover"] = both(BANNED)
+    assert "db is banned from db2" in operator.runner.switchover()["error"]
+
+
 def test_a_node_that_cannot_take_over_is_refused_before_anything_stops(operator: Operator) -> None:
     operator.foreseen(BANNED)
     for verb in (operator.runner.switchover, lambda: operator.runner.maintain("db1")):

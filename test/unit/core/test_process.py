@@ -58,6 +58,18 @@ def test_a_program_is_asked_only_once_for_the_same_thing_while_that_is_wanted() 
     assert run(salt, ["lvm", "pvs"], answers=(5,)).code == 5
 
 
+def test_an_inner_context_shares_the_answers_of_the_outer_one_and_none_outlives_that() -> None:
+    salt = Salt()
+    for _ in range(2):
+        with asking_once("crm_mon"):
+            run(salt, ["crm_mon"])
+            with asking_once("lvm"):
+                run(salt, ["crm_mon"])
+                run(salt, ["lvm"])
+            run(salt, ["lvm"])
+    assert [argv for argv, _ in salt.asked] == [["crm_mon"], ["lvm"], ["lvm"]] * 2
+
+
 def test_an_exit_code_that_is_no_answer_is_an_error_with_what_was_said() -> None:
     with pytest.raises(CommandFailed) as error:
         run(Salt(retcode=2, stdout="out", stderr="err"), ["x", "y"], answers=(0, 1))

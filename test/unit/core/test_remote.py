@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from facts import READY, cluster
 from inline_snapshot import snapshot
 
 from hadb_core.orch.remote import SILENT, in_time, read
@@ -67,7 +68,10 @@ def test_a_silent_minion_is_waited_for_as_long_again_as_the_other_one_took(first
 @pytest.mark.parametrize(
     ("at_once", "waited"),
     [
-        ({"ret": {"cluster": {"running": True}}}, 5),
+        ({"ret": {"cluster": {"running": True, "nodes": {"db2": {"online": False}}}}}, 5),
+        ({"ret": {"cluster": cluster(), "takeover": {**READY, "ready": False}}}, 5),
+        ({"ret": {"cluster": cluster(), "takeover": READY}}, 16),
+        ({"ret": {"cluster": cluster()}}, 16),
         ({"ret": "OK: database on db1, db2 can take over"}, 5),
         ({"ret": {"cluster": {"running": False}}}, 16),
         ({"ret": {"cluster": {"error": "crm_mon failed"}}}, 16),
@@ -75,7 +79,7 @@ def test_a_silent_minion_is_waited_for_as_long_again_as_the_other_one_took(first
         ({"ret": "'hadb.facts' is not available.", "retcode": 254}, 16),
     ],
 )
-def test_a_node_without_a_cluster_is_no_measure_for_the_other_one(at_once, waited):
+def test_a_node_is_given_up_early_only_where_the_other_one_sees_trouble(at_once, waited):
     clock = [0]
 
     def answers():

@@ -11,6 +11,7 @@ from hadb_core.errors import CommandFailed, HadbError, Invalid, Refused
 from refusal import refused
 
 WAIT = ["crm_resource", "--wait"]
+SIMULATE = ["crm_simulate", "--simulate"]
 CLEAR = ["crm_resource", "--clear", "--resource", "db", "--node", "db2"]
 
 
@@ -181,49 +182,45 @@ def test_nothing_is_done_where_pacemaker_does_not_run(module, commands, verb, gi
         getattr(module, verb)(*given)
 
 
-def expect_move(commands, real, cib=None):
-    commands.expect_status(real).expect(QUERY, out=cib or real("cib-running"))
-
-
 def expect_takeover(commands, real, answer="takeover"):
-    commands.expect_status(real).expect(QUERY, out=real("cib-running"))
-    commands.expect(["crm_simulate", "--simulate"], out=real(f"crm_simulate-{answer}"))
+    commands.expect_status(real).expect(SIMULATE, out=real(f"crm_simulate-{answer}"))
     commands.expect(["attrd_updater", "--query"], code=6)
 
 
+def expect_arrival(commands, real, moved, planned="nothing"):
+    commands.expect(QUERY, out=real("cib-running")).expect(MON, out=moved)
+    commands.expect(SIMULATE, out=real(f"crm_simulate-{planned}"))
+
+
 def test_a_move_to_a_node_that_could_not_run_the_database_stops_nothing(module, commands, real):
-    expect_move(commands, real)
-    commands.expect_status(real)
     expect_takeover(commands, real, "nothing")
     with pytest.raises(Refused, match="db2 could not run db, so nothing was moved: .*; or force=True"):
         module.move("db2")
 
 
 def test_a_move_that_is_forced_asks_nobody(module, commands, real, moved):
-    expect_move(commands, real)
     commands.expect_status(real).expect(["crm_resource", "--move"]).expect(WAIT).expect(CLEAR)
-    expect_settled(commands, real, after=moved)
-    commands.expect_status(real)
-    module.move("db2", force=True)
+    expect_arrival(commands, real, moved)
+    assert module.move("db2", force=True)["settled"]
 
 
 def test_a_move_clears_only_the_constraint_that_it_made(module, commands, real, moved):
-    expect_move(commands, real)
-    commands.expect_status(real)
     expect_takeover(commands, real)
     commands.expect(["crm_resource", "--move", "--resource", "db", "--node", "db2", "--lifetime=PT300S"])
     commands.expect(WAIT, code=124).expect(MON, out=real("crm_mon-running")).expect(WAIT).expect(CLEAR)
-    expect_settled(commands, real, after=moved)
-    commands.expect(QUERY, out=real("cib-running")).expect(MON, out=moved)
+    expect_arrival(commands, real, moved)
     answer = module.move("db2")
     assert answer["settled"] and answer["lacking"] == []
 
 
-def test_a_move_that_ends_elsewhere_is_not_called_a_success(module, commands, real):
-    expect_move(commands, real)
-    commands.expect_status(real)
+@pytest.mark.parametrize("has_arrived", [False, True], ids=["never there", "about to go back"])
+def test_a_move_that_ends_elsewhere_is_not_called_a_success(module, commands, real, moved, has_arrived):
     expect_takeover(commands, real)
     commands.expect(["crm_resource", "--move"]).expect(WAIT).expect(CLEAR)
+    if has_arrived:
+        expect_arrival(commands, real, moved, planned="takeover")
+    else:
+        commands.expect_status(real)
     expect_settled(commands, real)
     commands.expect_status(real)
     answer = module.move("db2")
@@ -233,7 +230,6 @@ def test_a_move_that_ends_elsewhere_is_not_called_a_success(module, commands, re
 def test_the_preference_for_a_node_that_is_lost_in_the_move_is_lifted_before_it_returns(
     module, commands, real
 ):
-    expect_move(commands, real)
     commands.expect_status(real).expect(["crm_resource", "--move"])
     commands.expect(WAIT, code=124).expect(MON, out=real("crm_mon-fenced")).expect(CLEAR)
     expect_settled(commands, real)
@@ -243,7 +239,6 @@ def test_the_preference_for_a_node_that_is_lost_in_the_move_is_lifted_before_it_
 
 
 def test_what_is_there_already_is_not_moved(module, commands, real):
-    expect_move(commands, real)
     commands.expect_status(real)
     expect_settled(commands, real)
     assert module.move("db1")["settled"]
@@ -251,14 +246,13 @@ def test_what_is_there_already_is_not_moved(module, commands, real):
 
 @pytest.mark.parametrize("constraint", ["cli-ban-db-on-db2", "cli-prefer-db"])
 def test_a_move_does_not_lift_what_an_operator_decided(module, commands, real, constraint):
-    expect_move(commands, real, with_constraint(real("cib-running"), constraint))
+    commands.expect(QUERY, out=with_constraint(real("cib-running"), constraint))
+    commands.expect(MON, out=real("crm_mon-running"))
     with pytest.raises(Refused, match=f"{constraint}.*pacemaker.clear db"):
         module.move("db2")
 
 
 def test_a_move_leaves_no_constraint_even_when_it_fails(module, commands, real):
-    expect_move(commands, real)
-    commands.expect_status(real)
     expect_takeover(commands, real)
     commands.expect(["crm_resource", "--move", "--resource", "db", "--node", "db2"])
     commands.expect(WAIT, code=70, err="it broke").expect(CLEAR)
