@@ -27,7 +27,7 @@ def main(words: list[str]) -> int:
     try:
         wanted, others = cases.chosen(chosen.cases)
         if chosen.document:
-            document.fill()
+            document.keep()
             return 0
     except ValueError as error:
         return _say(str(error), USAGE)

@@ -13,6 +13,20 @@ PAGE = Path(__file__).resolve().parents[2] / "test/results/performance.md"
 PLOT, POWER_CUT = "timeline.svg", "power-cut.svg"
 
 
+def put(name: str, block: str) -> None:
+    """Replace one block of the page."""
+    PAGE.write_text(filled(PAGE.read_text(encoding="utf-8"), name, block), encoding="utf-8")
+
+
+def keep() -> None:
+    """Put the last comparison with a release into the page, and the last other bench. Raises as :func:`fill`."""
+    is_compared = results.AGAINST.exists()
+    if is_compared:
+        put("against", results.AGAINST.read_text(encoding="utf-8"))
+    if not is_compared or (results.BUILD / "results.json").exists():
+        fill()
+
+
 def fill(build: Path = results.BUILD, page: Path = PAGE, kept: Path = results.KEPT) -> None:
     """Put the figures and the plots of the last bench into their page.
 

@@ -17,10 +17,9 @@ from statistics import median
 
 from backup_site import PLACE, Site
 from database_chroot import Node, small
-from pages import filled
 from plain_server import PlainServer, blocks
 
-from bench.document import PAGE
+from bench.document import put
 
 _COMMITS, _ROUNDS, _SUITE = 30_000, 3, "trixie"
 _PAGE = "restore-without-hadb.md"
@@ -125,7 +124,7 @@ def main(words: list[str]) -> None:
         columns = {
             count: _measure(count, Path(work, str(count)), template) for count in (commits, 10 * commits)
         }
-    PAGE.write_text(filled(PAGE.read_text(encoding="utf-8"), "replay", _table(columns)), encoding="utf-8")
+    put("replay", _table(columns))
 
 
 if __name__ == "__main__":

@@ -16,6 +16,8 @@ _CHECKOUT = Path(__file__).resolve().parents[2]
 BUILD = _CHECKOUT / "build/bench"
 KEPT = _CHECKOUT / "test/results/bench.json"
 """What the figures in the documentation are made from."""
+AGAINST = BUILD / "against/tables.md"
+"""What the last comparison with a release has found."""
 OUTAGES = "outages"
 # What can be measured by itself, and where it is among the results; the first of these is empty where it was not measured.
 PARTS = {

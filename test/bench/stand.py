@@ -34,13 +34,13 @@ def topology() -> dict[str, Any]:
 
 
 class Stand:
-    """The lab while it is measured."""
+    """The lab while it is measured; ``machines`` is another :func:`topology`."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, machines: dict[str, Any] | None = None) -> None:
         self.lab = Lab()
         path = directory / "topology.json"
         directory.mkdir(parents=True, exist_ok=True)
-        path.write_text(json.dumps(topology()), encoding="utf-8")
+        path.write_text(json.dumps(machines or topology()), encoding="utf-8")
         # As Salt has it by default: state events cost half as much again as the states of a node where nothing is to be done.
         self._session = up(self.lab, "--no-state-events", "--topology", str(path))
 

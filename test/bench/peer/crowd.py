@@ -27,6 +27,9 @@ class Size(NamedTuple):
     rows: int = sysbench.ROWS
 
 
+TEN_TIMES = Size(*(10 * number for number in Size()))
+
+
 class Crowd:
     """The clients of one run, with a table of their own for the numbered rows."""
 

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import floor
 
+from scenario.client.client_log import Gap
+
 from bench.peer.clients import CONNECT, Attempt
 
 BEFORE = 10
@@ -18,16 +20,22 @@ def served(attempts: Iterable[Attempt], since: float) -> int:
     return len({one.client for one in attempts if one.began > since and not one.error})
 
 
-def outage(attempts: Iterable[Attempt], fault: float) -> float:
+def longest_wait(attempts: Iterable[Attempt], fault: float) -> Gap:
     """Return the longest time between two commits of one client, of those that ended after the fault."""
     last: dict[int, float] = {}
-    longest = 0.0
+    longest = Gap(fault, fault)
     for one in attempts:
         if not one.error:
-            if one.ended > fault:
-                longest = max(longest, one.ended - last.get(one.client, fault))
+            wait = Gap(last.get(one.client, fault), one.ended)
+            if one.ended > fault and wait.seconds > longest.seconds:
+                longest = wait
             last[one.client] = one.ended
-    return round(longest, 2)
+    return longest
+
+
+def outage(attempts: Iterable[Attempt], fault: float) -> float:
+    """Return the seconds of the longest wait."""
+    return round(longest_wait(attempts, fault).seconds, 2)
 
 
 def commits(attempts: Iterable[Attempt], fault: float, end: float) -> list[int]:

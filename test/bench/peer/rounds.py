@@ -12,24 +12,15 @@ from typing import Any
 from scenario.client.api_users import Users
 
 from bench.cases import OURS
-from bench.peer import rest, strike, sysbench
+from bench.peer import data, rest, strike, sysbench
 from bench.peer.cases import COLD, FAST, KOLLA, OF_ALL, SIDES, TENFOLD, UNWATCHED, Fault
-from bench.peer.crowd import Size
+from bench.peer.crowd import TEN_TIMES, Size
 from bench.peer.galera import Galera
 from bench.peer.ours import Ours
 from bench.peer.programs import Programs
 from bench.results import Keep
 from bench.stand import Stand
 
-_ACCOUNTS = "CREATE DATABASE bench; CREATE USER bench, haproxy; GRANT ALL ON bench.* TO bench"
-_TENFOLD = Size(*(10 * number for number in Size()))
-_MORE = "INSERT INTO sbtest1 SELECT seq, 0, REPEAT('c', 119), REPEAT('p', 59) FROM seq_{}_to_{};"
-# Without the index that only sysbench needs; a transaction for each million.
-_GROW = "USE bench; DROP INDEX k_1 ON sbtest1; " + "".join(
-    _MORE.format(last + 1, last + sysbench.ROWS)
-    for last in range(sysbench.ROWS, _TENFOLD.rows, sysbench.ROWS)
-)
-_GROW_SECONDS = 1800.0
 # Nova fills the host in from its own settings, so that one set of cells serves both sides.
 _ANY_HOST = "UPDATE nova_api.cell_mappings SET database_connection = REPLACE(database_connection, '{}', '{{hostname}}')"
 
@@ -67,7 +58,7 @@ class Comparison:
         self._tell(f"peer: Nova's schema, {sysbench.ROWS} rows, and Galera's copy of them")
         self._our_users.make_schema()
         self._ours.sql(_ANY_HOST.format(self._ours.login.host))
-        self._ours.sql(_ACCOUNTS)
+        self._ours.sql(data.ACCOUNTS)
         sysbench.prepare(self._programs, self._ours.login)
         self._galera.install(self._ours.whole())
         for number in range(1, rounds + 1):
@@ -75,9 +66,11 @@ class Comparison:
             for name, turn in list(turns.items())[:: 1 if number % 2 else -1]:
                 if self._is_due(f"api/{OF_ALL[-1].id}/{name}", number):
                     turn(number)
-        self._tell(f"peer: {_TENFOLD.rows} rows")
-        self._ours.sql(_GROW, _GROW_SECONDS)
-        self._play(self._ours, OURS, TENFOLD, 1, _TENFOLD)
+        self._tell(f"peer: {TEN_TIMES.rows} rows")
+        # Only sysbench needs the index.
+        self._ours.sql("DROP INDEX k_1 ON bench.sbtest1")
+        self._ours.sql(data.grown(sysbench.ROWS, TEN_TIMES.rows), data.FILL_SECONDS)
+        self._play(self._ours, OURS, TENFOLD, 1, TEN_TIMES)
         self._stand.back()
 
     def _turn_of_ours(self, number: int) -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -35,21 +36,14 @@ def play(lab: Lab, side: Ours | Galera, fault: Fault, size: Size, log: Path) -> 
     Raises LabError or AssertionError when the run cannot be made, or the side does not become whole again.
     """
     active = side.whole()
-    wait_quiet()
-    crowd = Crowd(lab, side.login, size, log)
-    with crowd.working():
-        assert crowd.served(0.0, _FIRST_SECONDS), "the clients do not get their first answers"
-        time.sleep(_WARM)
-        if isinstance(side, Ours) and fault.followed:
-            side.hot_pages(active, saved=fault is not COLD)
-        time.sleep(figures.BEFORE)
+    with loaded(side, fault, active, Crowd(lab, side.login, size, log)) as crowd:
         began = time.monotonic()
-        _act(lab, side, fault, active)
+        act(lab, side, fault, active)
         ended = crowd.served(time.monotonic(), BOUND)
         if ended and fault.followed:
             _follow(crowd, began)
         attempts, end = crowd.attempts(), time.monotonic()
-    _mend(lab, side)
+    mend(lab, side)
     return {
         "outage": figures.outage(attempts, began) if ended else None,
         "failed_connects": figures.failed_connects(attempts),
@@ -58,13 +52,26 @@ def play(lab: Lab, side: Ours | Galera, fault: Fault, size: Size, log: Path) -> 
     }
 
 
+@contextmanager
+def loaded(side: Ours | Galera, fault: Fault, active: str, crowd: Crowd) -> Iterator[Crowd]:
+    """Let the clients work; enter when the server is warm."""
+    wait_quiet()
+    with crowd.working():
+        assert crowd.served(0.0, _FIRST_SECONDS), "the clients do not get their first answers"
+        time.sleep(_WARM)
+        if isinstance(side, Ours) and fault.followed:
+            side.hot_pages(active, saved=fault is not COLD)
+        time.sleep(figures.BEFORE)
+        yield crowd
+
+
 def failed_requests(lab: Lab, side: Ours | Galera, fault: Fault, users: Users) -> int:
     """Return how many requests of Nova's users a fault has failed. They are the only load. Raises as :func:`play`."""
     active = side.whole()
     users.wait_served()
     time.sleep(_WARM)
     began = time.monotonic()
-    _act(lab, side, fault, active)
+    act(lab, side, fault, active)
     hanging = 0
     try:
         users.wait_served(_GIVEN_UP)
@@ -72,19 +79,21 @@ def failed_requests(lab: Lab, side: Ours | Galera, fault: Fault, users: Users) -
         # Such a user waits for good, so it has one failed request, and the next fault needs a new API.
         hanging = users.unanswered(_WARM)
     failed = hanging + sum(bool(one["error"]) for one in users.requests(began))
-    _mend(lab, side)
+    mend(lab, side)
     if hanging:
         users.restart()
     return failed
 
 
-def _mend(lab: Lab, side: Ours | Galera) -> None:
+def mend(lab: Lab, side: Ours | Galera) -> None:
+    """Bring a lost node back."""
     heal(lab)
     hurry(lab)
     side.whole()
 
 
-def _act(lab: Lab, side: Ours | Galera, fault: Fault, active: str) -> None:
+def act(lab: Lab, side: Ours | Galera, fault: Fault, active: str) -> None:
+    """Bring a fault about."""
     if fault is SWITCHOVER:
         side.switch_over()
     elif fault is KILLED:

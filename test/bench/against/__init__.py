@@ -1,0 +1,1 @@
+"""Today's code beside a release and beside the bare commands: ``make bench AGAINST=commit``."""

@@ -1,0 +1,20 @@
+"""The steps of an outage. Pure."""
+
+from __future__ import annotations
+
+from scenario.timeline.loglines import FENCING
+from scenario.timeline.phases import CLIENT, DETECTION, OTHER
+
+DRAIN, STOP, VOLUME, START = "drain", "stop", "volume", "start"
+STEPS = (DETECTION, FENCING, DRAIN, STOP, VOLUME, START, OTHER, CLIENT)
+
+
+def of_action(task: str, resource: str) -> str:
+    """Return the step of one of Pacemaker's actions, ``""`` where the server does not wait for it."""
+    if task == FENCING:
+        return FENCING
+    if resource in ("db-lvm", "db-fs"):
+        return VOLUME
+    if resource == "db-server":
+        return STOP if task == "stop" else START
+    return DRAIN if resource.startswith("vip-") and task == "stop" else ""

@@ -1,0 +1,1 @@
+"""What a buffer pool of gigabytes adds to the pause: ``make large``."""
