@@ -8,6 +8,8 @@ from scenario.lab import Lab
 ADDRESS, EXPORT = "10.20.0.20", "/srv/backup"
 OFFSITE = {"repository": f"sftp:vault@{ADDRESS}:/home/vault/restic", "password": "what-encrypts-it"}
 KEY = "/root/.ssh/vault"
+PILLAR = {"hadb:backup": {"directory": "/backup", "offsite": {**OFFSITE, "ssh_key": KEY}}}
+"""For nodes that :func:`prepare` has seen."""
 _SECONDS = 150
 _EXPORTING = f"""set -e
 rm -rf {EXPORT}/*; mkdir -p {EXPORT}

@@ -244,7 +244,7 @@ SITES = (
         faults_sbd.KEY: {"wwid": f"36001405{_SBD_SERIAL[:25]}", "watchdog": "softdog"},
         faults_quorum.KEY: {"address": faults_quorum.ADDRESS, "minion": faults_quorum.WITNESS},
         faults_secured.KEY: faults_secured.TLS,
-        "hadb:backup": {"directory": "/backup", "offsite": {**file_server.OFFSITE, "ssh_key": file_server.KEY}},
+        **file_server.PILLAR,
     }, more=faults_sbd.SCENARIOS, prepared=file_server.prepare, finished=file_server.fill),
     Site("debian12", "Debian 12 with Salt 3006.24", distro="debian12", salt="3006.24"),
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {

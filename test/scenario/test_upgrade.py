@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from scenario import file_server
 from scenario.at_once import of_each
 from scenario.faults import faults_sbd
 from scenario.faults.faults_serving import update_concurrently
@@ -26,6 +27,7 @@ pytestmark = pytest.mark.upgrade
 
 # The results are kept by name, and `make faults` has two runs.
 _ON = " on Debian 12" if os.environ.get("DISTRO") == "debian12" else ""
+_WITH_ALL = faults_sbd.WITH_SBD | file_server.PILLAR
 # Whatever is restarted has another process. Of Salt's minion the first one: the others are its jobs.
 _PROCESSES = """
 for name in mariadbd mysqld corosync pacemakerd; do echo "$name $(pidof $name)"; done
@@ -58,29 +60,50 @@ def test_cluster_of_the_release_before_is_taken_over(
 
 
 @needs_blank
-def test_the_sbd_of_1_1_is_made_safe(
+def test_the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored(
     blank: Lab, session: Session, record: Callable[[Result], None], tmp_path
 ) -> None:
     session.touched()
+    file_server.prepare(blank)
     with released.in_place(released.unpack(tmp_path, "aa3cc832")):
         # The lab pushes its own pillar with the first command.
         blank.verb("salt-run", "test.arg")
-        pillars.send(blank, faults_sbd.WITH_SBD)
+        pillars.send(blank, _WITH_ALL)
         pillars.refresh(blank)
         build(blank)
+        _sql(blank, "CREATE TABLE kept (id INT PRIMARY KEY); INSERT INTO kept VALUES (1)")
+        backup = blank.runner("backup")["result"].split()[1]
+        _sql(blank, "INSERT INTO kept VALUES (2)")
+        assert "Saved snapshot" in blank.runner("offsite")["result"]
     result = play(blank, Scenario(f"upgrade from aa3cc832 with sbd{_ON}", make_sbd_safe))
     record(result)
     assert not result.findings, "\n" + "\n".join(result.findings)
+
+    last_good = _sql(blank, "INSERT INTO kept VALUES (3); SELECT @@last_gtid; DROP TABLE kept")
+    blank.ask(_home(blank), f"rm -r /backup/{backup}")
+    assert backup in blank.runner("offsite", "fetch=True")["backups"]
+    restored = blank.runner("restore", f"until={last_good}", "replace=True")
+    assert "downtime" in restored and "warnings" not in restored, restored
+    assert _sql(blank, "SELECT GROUP_CONCAT(id ORDER BY id) FROM kept") == "1,2,3"
+    file_server.fill(blank)
 
 
 def make_sbd_safe(stage: Stage) -> None:
     """A cluster of 1.1.0 with SBD is upgraded, reports its header, and gets a new one as the manual says."""
     running = _processes(stage.lab)
-    faults_sbd.deploy(stage, faults_sbd.WITH_SBD)
+    faults_sbd.deploy(stage, _WITH_ALL)
     stage.wait_told("the watchdog timeout is 10 s, but a path failover of 15 s")
-    assert faults_sbd.write_new_header(stage, faults_sbd.WITH_SBD) == (20, 40)
+    assert faults_sbd.write_new_header(stage, _WITH_ALL) == (20, 40)
     stage.wait_told("OK: ")
     assert _processes(stage.lab) == running, "something was restarted"
+
+
+def _home(lab: Lab) -> str:
+    return wait_whole(lab).home("db-server") or ""
+
+
+def _sql(lab: Lab, sql: str) -> str:
+    return lab.ask(_home(lab), f"mariadb --skip-column-names glance --execute '{sql}'").stdout.strip()
 
 
 def _upgrade_and_back(stage: Stage, release: Path) -> None:
@@ -107,6 +130,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "error" not in online, online
+    assert "innodb_io_capacity" in online["online"], online
     if before_1_0:
         assert "innodb_buffer_pool_dump_pct" in online["online"], online
     update_concurrently(stage)

@@ -45,12 +45,12 @@ def deploy(stage: Stage, more: pillars.More) -> None:
     again = lab.runner("deploy")
     assert (again["result"], again["changed"]) == ("ok", []), again
     assert stage.server(stage.active) == server
-    assert [bool(stage.pid(node, "sbd")) for node in lab.nodes] == [bool(more)] * 2
+    assert [bool(stage.pid(node, "sbd")) for node in lab.nodes] == [KEY in more] * 2
 
 
 def write_new_header(stage: Stage, more: pillars.More) -> tuple[int, ...]:
     """Follow "Write a new header" of docs/howto/sbd.md, and return the watchdog timeout and msgwait."""
-    deploy(stage, {})
+    deploy(stage, {key: value for key, value in more.items() if key != KEY})
     stage.lab.ask(stage.passive, re.sub(r"scsi-\w+", f"scsi-{SPARE}", documented("dd if=")))
     deploy(stage, more)
     dumped = stage.lab.ask(stage.passive, f"sbd -d {_DEVICE} dump").stdout
