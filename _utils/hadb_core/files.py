@@ -10,7 +10,7 @@ import itertools
 import os
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 from hadb_core import untrusted
@@ -38,7 +38,6 @@ def replace(
     *,
     mode: int = 0o644,
     owner: tuple[int, int] | None = None,
-    judge: Callable[[str], object] | None = None,
 ) -> None:
     """Replace a file at once; directories above it that are missing are made (0755).
 
@@ -46,9 +45,6 @@ def replace(
         The file and all that it shall hold.
     mode, owner
         Its permissions, and user and group id; by default the process's own. They hold before the first byte is written.
-    judge
-        Called with the path of the new file before it counts, for the program that will read it to look at. When this
-        raises, the old file stays as it is.
     """
     place = Path(path)
     make_directory(place.parent)
@@ -62,8 +58,6 @@ def replace(
             file.write(content.encode() if isinstance(content, str) else content)
             file.flush()
             os.fsync(handle)
-        if judge:
-            judge(draft)
         Path(draft).replace(place)
     except BaseException:
         Path(draft).unlink(missing_ok=True)

@@ -28,17 +28,12 @@ def test_bytes_are_written_as_they_are(tmp_path: Path) -> None:
     assert (tmp_path / "authkey").read_bytes() == b"\x00\xff"
 
 
-def test_a_file_that_its_reader_refuses_does_not_count(tmp_path: Path) -> None:
-    place, seen = tmp_path / "lvmlocal.conf", []
+def test_a_write_that_fails_leaves_the_old_file_and_no_draft(tmp_path: Path) -> None:
+    place = tmp_path / "lvmlocal.conf"
     place.write_text("old")
-
-    def refuse(draft: str) -> None:
-        seen.append(Path(draft).read_text(encoding="utf-8"))
-        raise ValueError("line 1")
-
-    with pytest.raises(ValueError, match="line 1"):
-        files.replace(place, "new", judge=refuse)
-    assert (seen, place.read_text(), len(list(tmp_path.iterdir()))) == (["new"], "old", 1)
+    with pytest.raises(UnicodeError):
+        files.replace(place, "\udc80")
+    assert (place.read_text(), list(tmp_path.iterdir())) == ("old", [place])
 
 
 def test_the_file_is_on_the_disk_before_its_name_and_the_name_before_the_end(
