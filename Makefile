@@ -171,7 +171,7 @@ reliability: venv ## keep the results of the last faults, controls and chaos in 
 bench: setup $(if $(AGAINST),,$(NOVA)/.ready) ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m RESUME=1. AGAINST=commit: beside that release instead; an hour
 	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m $(if $(AGAINST),bench.against $(AGAINST),bench) $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
 
-large: setup ## the pause with a buffer pool of gigabytes, on this machine and in a lab, into test/results; 16 GB of memory, 40 minutes
+large: setup ## the pause with a buffer pool of gigabytes, on this machine and in a lab, into the manual; 16 GB of memory, an hour
 	$(IMPORTS) $(PY) -m bench.large.native
 	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench.large.cluster
 

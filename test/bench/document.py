@@ -10,12 +10,13 @@ from pages import filled
 from bench import results, table
 
 PAGE = Path(__file__).resolve().parents[2] / "test/results/performance.md"
+MANUAL = PAGE.parents[2] / "docs/performance.md"
 PLOT, POWER_CUT = "timeline.svg", "power-cut.svg"
 
 
-def put(name: str, block: str) -> None:
-    """Replace one block of the page."""
-    PAGE.write_text(filled(PAGE.read_text(encoding="utf-8"), name, block), encoding="utf-8")
+def put(name: str, block: str, page: Path = PAGE) -> None:
+    """Replace one block of a page."""
+    page.write_text(filled(page.read_text(encoding="utf-8"), name, block), encoding="utf-8")
 
 
 def keep() -> None:

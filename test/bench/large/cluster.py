@@ -16,7 +16,7 @@ from bench import results, stand
 from bench.acts import home_of
 from bench.against import run
 from bench.against.steps import STEPS
-from bench.document import put
+from bench.document import MANUAL, put
 from bench.peer import data
 from bench.peer.cases import KILLED, POWER, SWITCHOVER
 from bench.peer.crowd import Size
@@ -71,7 +71,7 @@ def main() -> None:
                 rows.append(
                     (fault.title, f"{found.outage:.1f} s", *(f"{found.steps[step]:.1f}" for step in STEPS))
                 )
-            put("large", table(("", "slowest client's wait", *STEPS), rows))
+            put("large", table(("", "slowest client's wait", *STEPS), rows), MANUAL)
 
 
 if __name__ == "__main__":

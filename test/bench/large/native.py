@@ -18,7 +18,7 @@ from pages import table
 from scenario.lab import DEFAULTS
 from scenario.wait import until
 
-from bench.document import put
+from bench.document import MANUAL, put
 from bench.peer import data
 
 _ROWS = 40_000_000  # 9 GB
@@ -121,7 +121,7 @@ def main() -> None:
                 print(dict(zip(_HEAD, rows[-1], strict=True)), flush=True)
         finally:
             node.stop(signal.SIGKILL)
-    put("native", table(_HEAD, rows))
+    put("native", table(_HEAD, rows), MANUAL)
 
 
 if __name__ == "__main__":
