@@ -24,7 +24,7 @@ _KINDS = ("utils", "modules", "states")
 # Seconds until the master asks a silent minion whether it is still at it, and until it gives that minion up. One that
 # says yes may take as long as it likes.
 _PATIENT = {"timeout": 15, "gather_job_timeout": 30}
-_QUICK = {"timeout": 10, "gather_job_timeout": 5}
+_QUICK = {"timeout": 10, "gather_job_timeout": 10}
 # Seconds between two looks for answers.
 _POLL = 0.05
 # In the process of an orchestration: what the nodes have said a moment ago. Each answer counts once, then they are asked again.

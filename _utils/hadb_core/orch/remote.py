@@ -130,7 +130,7 @@ def _sees_both_well(answer: Mapping[str, Any]) -> bool:
     if not isinstance(said, Mapping) or not (nodes := said.get("cluster", {}).get("nodes")):
         return False
     # With a long token a lost node stays online for a while, but the forecast knows.
-    is_ready = said.get("takeover", {}).get("ready", True)
+    is_ready = said.get("switchover", said).get("takeover", {}).get("ready", True)
     return is_ready and all(node["online"] and not node["unclean"] for node in nodes.values())
 
 

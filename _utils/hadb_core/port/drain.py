@@ -103,19 +103,22 @@ def _together() -> Iterator[None]:
 
 def _prepared(sessions: _Sessions, ours: Instance, *, leaving: bool) -> DbSession:
     """Do what can be done while clients still work, and return a connection to the server."""
-    if sessions.open and ours.is_served():
-        server, are_many = DbSession(ours.socket), leaving and len(sessions.open) > _MANY
-        with contextlib.suppress(HadbError, OSError):
-            answer = []
-            with _within(_LONGEST_LOGIN_AMONG_MANY if are_many else _LONGEST_LOGIN):
-                answer = server.rows("SELECT 1")
-            if answer:
-                with _within(_LONGEST_THINNING):
-                    if are_many:
-                        _thin_out(sessions, server)
-                    return server
+    server, are_many = DbSession(ours.socket), leaving and len(sessions.open) > _MANY
+    if not sessions.open or not ours.is_served():
+        return server
+    if _logs_in(server, _LONGEST_LOGIN_AMONG_MANY if are_many else _LONGEST_LOGIN):
+        with contextlib.suppress(HadbError, OSError), _within(_LONGEST_THINNING):
+            if are_many:
+                _thin_out(sessions, server)
+            return server
     # One that was interrupted would answer the question before.
     return DbSession(ours.socket)
+
+
+def _logs_in(server: DbSession, seconds: float) -> bool:
+    with contextlib.suppress(HadbError, OSError), _within(seconds):
+        return bool(server.rows("SELECT 1"))
+    return False
 
 
 def _thin_out(sessions: _Sessions, server: DbSession) -> None:
