@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from scenario.lab import Lab
-from scenario.stage import Stage, wait_whole
+from scenario.stage import Stage
 from scenario.verdict import events
 from scenario.wait import TooLateError, until
 
@@ -67,11 +67,6 @@ def take_back(case: Case, stage: Stage) -> None:
         stage.lab.ask(stage.active, f"kill -CONT {_SERVER}", check=False)
     elif case.id == "switchover":
         stage.lab.ask(stage.active, f"crm node online {stage.active}")
-
-
-def home_of(lab: Lab) -> str:
-    """Wait until the cluster is whole, and return the node with the database."""
-    return wait_whole(lab).home("db-server") or lab.nodes[0]
 
 
 def hurry(lab: Lab) -> None:

@@ -13,8 +13,8 @@ from scenario.client.writer import Writer
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import failed, minions
 from scenario.lab import Lab, document
+from scenario.stage import home_of
 
-from bench.acts import home_of
 from bench.results import Keep
 
 # What the lab's volume and a node's own disk have room for.

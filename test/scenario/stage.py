@@ -181,6 +181,11 @@ def wait_whole(lab: Lab, seconds: float = WHOLE_SECONDS) -> Status:
     return joined([lab.status(node) for node in lab.nodes])
 
 
+def home_of(lab: Lab) -> str:
+    """Wait until the cluster is whole, and return the node with the database."""
+    return wait_whole(lab).home("db-server") or lab.nodes[0]
+
+
 def joined(views: Sequence[Status]) -> Status:
     """Return the first view with the fencings of all: a node that has just joined hears of its own some seconds later."""
     return replace(views[0], fencing=tuple(dict.fromkeys(event for view in views for event in view.fencing)))

@@ -23,7 +23,7 @@ from scenario.formula.pillars import saying
 from scenario.formula.salt_result import failed, minions
 from scenario.lab import Lab, document
 from scenario.session import Session, build
-from scenario.stage import wait_whole
+from scenario.stage import home_of
 from scenario.wait import until
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
@@ -61,7 +61,7 @@ def site(session: Session):
 def test_two_restores_in_a_row_with_failovers_between(site: Lab) -> None:
     assert "glance with 1 tables" in site.runner("restore")["error"]
     _sql(site, "INSERT INTO images VALUES (3)")
-    site.verb("power", _home(site), "reset")
+    site.verb("power", home_of(site), "reset")
     before = _sql(site, "SELECT NOW(); DELETE FROM images")
     _restore(site, f"until={before}")
     assert _rows(site) == "1,2,3"
@@ -76,7 +76,7 @@ def test_two_restores_in_a_row_with_failovers_between(site: Lab) -> None:
 
 
 def test_restored_data_that_does_not_start_is_undone_by_one_command(site: Lab) -> None:
-    rows, home = _rows(site), _home(site)
+    rows, home = _rows(site), home_of(site)
     spoil = "until [ -e /dbmnt/mysql.hadb-partial/*_upgrade_info ]; do sleep 0.1; done; : >/dbmnt/mysql.hadb-partial/ibdata1"
     site.ask(home, f"systemd-run --quiet --collect sh -c '{spoil}'")
     error = site.runner("restore", "replace=True")["error"]
@@ -87,7 +87,7 @@ def test_restored_data_that_does_not_start_is_undone_by_one_command(site: Lab) -
 
 
 def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(site: Lab, tmp_path) -> None:
-    home, began = _home(site), time.monotonic()
+    home, began = home_of(site), time.monotonic()
     _sql(site, "CREATE TABLE fill SELECT seq, REPEAT('x', 1000) AS text FROM seq_1_to_60000")
     writer = Writer(site, "hung share", tmp_path)
     writer.start()
@@ -112,7 +112,7 @@ def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(s
 def test_backups_are_switched_off_and_on_again(site: Lab) -> None:
     pillars.send(site, {})
     _apply(site)
-    assert site.ask(_home(site), "systemctl is-active hadb-log", check=False).stdout.strip() == "inactive"
+    assert site.ask(home_of(site), "systemctl is-active hadb-log", check=False).stdout.strip() == "inactive"
     assert "outage" in site.runner("pending", "apply=True")
     _sql(site, "INSERT INTO images VALUES (6)")
     pillars.send(site, _PILLAR)
@@ -145,7 +145,7 @@ class _GlanceWriter(Writer):
 def test_novas_databases_go_back_to_before_a_drop_while_glance_writes(site: Lab, tmp_path) -> None:
     Users(site, tmp_path / "nova", site.vip["address"]).make_schema()
     assert "verified" in site.runner("backup")["result"]
-    home, writer = _home(site), _GlanceWriter(site, "undo", tmp_path)
+    home, writer = home_of(site), _GlanceWriter(site, "undo", tmp_path)
     checksums = f"mariadb-dump --skip-dump-date --skip-ssl --databases {' '.join(_NOVA)} | sha256sum"
     writer.start()
     try:
@@ -206,7 +206,7 @@ def _glance_to_restore(site: Lab, directory: Path):
 
 
 def _undo_as_the_status_says(site: Lab) -> None:
-    _home(site)
+    home_of(site)
     _wait_status(site, "the restore of glance has not finished")
     (words,) = re.findall("`salt-run hadb.restore (.*?)`", site.runner("status")["cluster"])
     assert "Restored" in site.runner("restore", *words.split())["result"]
@@ -214,7 +214,7 @@ def _undo_as_the_status_says(site: Lab) -> None:
 
 
 def test_a_volume_that_is_too_small_for_a_restore_costs_nova_no_write(site: Lab, tmp_path) -> None:
-    home = _home(site)
+    home = home_of(site)
     leave = (
         "rm -f /dbmnt/filler; fallocate -l $(($(df -m --output=avail /dbmnt | tail -1) - {}))M /dbmnt/filler"
     )
@@ -237,13 +237,13 @@ def test_a_volume_that_is_too_small_for_a_restore_costs_nova_no_write(site: Lab,
 
 
 def test_a_power_cut_during_a_load_is_a_finding_on_the_other_node(site: Lab, tmp_path) -> None:
-    home, rows = _home(site), _rows(site)
+    home, rows = home_of(site), _rows(site)
     with _glance_to_restore(site, tmp_path), ThreadPoolExecutor() as pool:
         restore = pool.submit(site.runner, "restore", "database=glance", "replace=True")
         site.ask(home, _LOADING, timeout=_SECONDS)
         site.verb("power", home, "reset")
         print(restore.result()["error"])
-        assert _home(site) != home and _sql(site, "SHOW TABLES LIKE 'images'") == ""
+        assert home_of(site) != home and _sql(site, "SHOW TABLES LIKE 'images'") == ""
         _undo_as_the_status_says(site)
     assert _rows(site) == rows
 
@@ -274,13 +274,13 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
     replica = Replica("trixie", tmp_path / "replica").prepare(Replica.PAGE, slave_net_timeout=10)
     replica.inside = site.inside([])
     replica.share.mkdir()
-    packed = ssh.fetch(site.run, _home(site), "tar", "-C", "/backup", "--sparse", "-cz", name)
+    packed = ssh.fetch(site.run, home_of(site), "tar", "-C", "/backup", "--sparse", "-cz", name)
     subprocess.run(["tar", "-C", replica.share, "-xz"], input=packed, check=True)
     rows = "SELECT GROUP_CONCAT(id ORDER BY id) FROM glance.images"
     try:
         replica.seed(name, site.vip["address"], 3306)
         fork = _sql(site, "INSERT INTO images VALUES (300); SELECT @@last_gtid")
-        site.verb("power", _home(site), "reset")
+        site.verb("power", home_of(site), "reset")
         _sql(site, "INSERT INTO images VALUES (301)")
         ahead = _rows(site)
         replica.wait_answer(rows, ahead)
@@ -294,7 +294,7 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
 
 
 def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
-    home = _home(site)
+    home = home_of(site)
     with without_salt(site):
         before = set(site.ask(home, "ls /backup").stdout.split())
         site.ask(home, "systemctl restart hadb-log && systemctl start hadb-backup", timeout=_SECONDS)
@@ -311,7 +311,7 @@ def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
 
 def test_a_lost_data_directory_comes_back(site: Lab) -> None:
     _sql(site, "INSERT INTO images VALUES (7)")
-    rows, home = _rows(site), _home(site)
+    rows, home = _rows(site), home_of(site)
     archived = "grep -qs 'VALUES (7)' /backup/log-*/*"
     until(lambda: not site.ask(home, archived, check=False).returncode, _SECONDS, "it is not archived")
     # At once: a server that is started again while its files go would hold them open, and run.
@@ -335,7 +335,7 @@ def test_the_pillar_and_the_restic_repository_give_the_database_back(
     _apply(site)
     assert "Saved snapshot" in site.runner("offsite")["result"]
     site.ask(
-        _home(site),
+        home_of(site),
         "systemctl is-active hadb-offsite.timer && systemctl start hadb-offsite",
         timeout=_SECONDS,
     )
@@ -369,13 +369,9 @@ def _apply(lab: Lab) -> None:
         assert failed(states) == {}, node
 
 
-def _home(lab: Lab) -> str:
-    return wait_whole(lab).home("db-server") or ""
-
-
 def _sql(lab: Lab, sql: str) -> str:
     return lab.ask(
-        _home(lab), f'mariadb --skip-column-names glance -e "{sql}"', timeout=_SECONDS
+        home_of(lab), f'mariadb --skip-column-names glance -e "{sql}"', timeout=_SECONDS
     ).stdout.strip()
 
 

@@ -21,7 +21,7 @@ from scenario.marks import needs_blank
 from scenario.results import Result
 from scenario.scenario import NO_OUTAGE, Scenario, play
 from scenario.session import Session, build
-from scenario.stage import Stage, wait_whole
+from scenario.stage import Stage, home_of, wait_whole
 
 pytestmark = pytest.mark.upgrade
 
@@ -66,8 +66,6 @@ def test_the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored(
     session.touched()
     file_server.prepare(blank)
     with released.in_place(released.unpack(tmp_path, "aa3cc832")):
-        # The lab pushes its own pillar with the first command.
-        blank.verb("salt-run", "test.arg")
         pillars.send(blank, _WITH_ALL)
         pillars.refresh(blank)
         build(blank)
@@ -80,7 +78,7 @@ def test_the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored(
     assert not result.findings, "\n" + "\n".join(result.findings)
 
     last_good = _sql(blank, "INSERT INTO kept VALUES (3); SELECT @@last_gtid; DROP TABLE kept")
-    blank.ask(_home(blank), f"rm -r /backup/{backup}")
+    blank.ask(home_of(blank), f"rm -r /backup/{backup}")
     assert backup in blank.runner("offsite", "fetch=True")["backups"]
     restored = blank.runner("restore", f"until={last_good}", "replace=True")
     assert "downtime" in restored and "warnings" not in restored, restored
@@ -98,12 +96,8 @@ def make_sbd_safe(stage: Stage) -> None:
     assert _processes(stage.lab) == running, "something was restarted"
 
 
-def _home(lab: Lab) -> str:
-    return wait_whole(lab).home("db-server") or ""
-
-
 def _sql(lab: Lab, sql: str) -> str:
-    return lab.ask(_home(lab), f"mariadb --skip-column-names glance --execute '{sql}'").stdout.strip()
+    return lab.ask(home_of(lab), f"mariadb --skip-column-names glance --execute '{sql}'").stdout.strip()
 
 
 def _upgrade_and_back(stage: Stage, release: Path) -> None:

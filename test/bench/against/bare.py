@@ -12,7 +12,10 @@ from scenario.timeline.phases import Span
 
 from bench.against.steps import START, STOP, VOLUME
 from bench.peer.ours import Ours
+from hadb_core.port.instance import HOLDER_FILE
 
+# The holder would keep the port open, and the server's supervisor would report its end.
+_DISMISS = "kill $(cat {holder_file}) $(ps -o ppid= -p $(cat {pid_file}))"
 # Each line that they print is the node's clock between two steps.
 _LEAVE = """set -e
 server=$(cat {pid_file}); date +%s.%N
@@ -48,8 +51,7 @@ class Bare:
     def unmanaged(self) -> Iterator[None]:
         """Let :meth:`move` be called once. Afterwards Pacemaker finds the database stopped, and starts it."""
         with Ours(self._lab).unwatched():
-            # One would keep the port open, the other would report the server's end.
-            self._lab.ask(self._active, "pkill -x hadb-port; pkill -f 'server [s]upervise'", check=False)
+            self._lab.ask(self._active, _DISMISS.format(**self._words, holder_file=HOLDER_FILE))
             yield
             self._lab.ask(self._target, _LEAVE.format(**self._words), timeout=_SECONDS)
             self._lab.ask(self._target, "crm_resource --refresh && crm_resource --wait", timeout=_SECONDS)

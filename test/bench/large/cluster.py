@@ -10,10 +10,10 @@ from scenario import long_run
 from scenario.formula.pillars import saying
 from scenario.lab import Lab
 from scenario.session import build
+from scenario.stage import home_of
 from scenario.wait import until
 
 from bench import results, stand
-from bench.acts import home_of
 from bench.against import run
 from bench.against.steps import STEPS
 from bench.document import MANUAL, put
@@ -56,8 +56,6 @@ def main() -> None:
     tell, rows = long_run.progress(), []
     with closing(stand.Stand(_DIRECTORY, _topology())) as built:
         lab = built.lab
-        # The lab pushes its own pillar with the first command.
-        lab.verb("salt-run", "test.arg")
         with saying(lab, {"hadb:database:settings": {"innodb_buffer_pool_size": _POOL}}):
             build(lab)
             tell(f"{_SIZE.rows:,} rows")

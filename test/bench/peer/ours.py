@@ -7,9 +7,8 @@ from contextlib import contextmanager
 
 from scenario.at_once import of_each
 from scenario.lab import Lab
-from scenario.stage import forget, wait_whole
+from scenario.stage import forget, home_of, wait_whole
 
-from bench.acts import home_of
 from bench.peer.clients import Login
 
 _UNITS = "hadb-monitor pacemaker corosync"

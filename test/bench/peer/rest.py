@@ -7,10 +7,10 @@ from scenario.formula.interrupt import wait_minions
 from scenario.formula.pillars import saying
 from scenario.lab import Lab
 from scenario.session import build
-from scenario.stage import heal, wait_whole
+from scenario.stage import heal, home_of, wait_whole
 from scenario.wait import until
 
-from bench.acts import home_of, hurry
+from bench.acts import hurry
 from bench.formula import ping_and_orchestration
 from bench.idle import wait_quiet
 

@@ -70,6 +70,8 @@ def test_a_silent_minion_is_waited_for_as_long_again_as_the_other_one_took(first
     [
         ({"ret": {"cluster": {"running": True, "nodes": {"db2": {"online": False}}}}}, 5),
         ({"ret": {"cluster": cluster(), "takeover": {**READY, "ready": False}}}, 5),
+        ({"ret": {"cluster": cluster(), "switchover": {"takeover": {**READY, "ready": False}}}}, 5),
+        ({"ret": {"cluster": cluster(), "switchover": {"takeover": READY}}}, 16),
         ({"ret": {"cluster": cluster(), "takeover": READY}}, 16),
         ({"ret": {"cluster": cluster()}}, 16),
         ({"ret": "OK: database on db1, db2 can take over"}, 5),
