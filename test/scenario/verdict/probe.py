@@ -15,6 +15,8 @@ SERVERS = ("mariadbd", "mysqld")
 ERRANDS = {"--bootstrap", "--version", "--help", "--validate-config"}
 # A process can become the server by exec only soon after it appeared; after as many looks it is taken as known.
 LOOKS = 20
+# Except those of hadb's agent, which need seconds until their exec on a busy node.
+LAUNCHERS = {"supervise", "launch"}
 
 
 def read(path):
@@ -66,6 +68,8 @@ class Servers:
         pids = [entry for entry in os.listdir(self.proc) if entry.isdigit()]  # noqa: PTH208 - as above
         self.looks = {pid: self.looks.get(pid, 0) + 1 for pid in pids}
         for pid in pids:
+            if self.looks[pid] == LOOKS and LAUNCHERS & self._words(pid):
+                self.looks[pid] = 0
             if self.looks[pid] <= LOOKS and self._is_server(pid) and not self._serves_nobody(pid):
                 self.server = pid
                 # Also when it dies and its number goes to another.
@@ -75,7 +79,10 @@ class Servers:
 
     def _serves_nobody(self, pid):
         """Return whether it ends by itself: it fills a local directory when its package is installed, or is only asked."""
-        return bool(ERRANDS & set(read(self.proc + "/" + pid + "/cmdline").split("\0")))
+        return bool(ERRANDS & self._words(pid))
+
+    def _words(self, pid):
+        return set(read(self.proc + "/" + pid + "/cmdline").split("\0"))
 
     def _is_server(self, pid):
         stat = read(self.proc + "/" + pid + "/stat")

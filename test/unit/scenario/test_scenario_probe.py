@@ -62,6 +62,16 @@ def test_server_is_found_lost_and_found_again_under_another_number(tmp_path: Pat
     assert servers.running()
 
 
+@pytest.mark.parametrize("words", ["/bin/sh\0server\0supervise\0", "python3\0-m\0hadb_core.port\0launch\0"])
+def test_server_is_found_however_long_its_launch_takes(tmp_path: Path, words: str) -> None:
+    servers = probe.Servers(str(tmp_path))
+    process(tmp_path, 7, "python3")
+    (tmp_path / "7/cmdline").write_text(words)
+    assert not any(servers.running() for _ in range(5 * probe.LOOKS))
+    process(tmp_path, 7, "mariadbd")
+    assert servers.running()
+
+
 def test_package_that_makes_its_own_local_instance_is_no_server(tmp_path: Path) -> None:
     process(tmp_path, 7, "mariadbd")
     (tmp_path / "7/cmdline").write_text("/usr/sbin/mariadbd\0--bootstrap\0--datadir=/var/lib/mysql\0")
