@@ -151,10 +151,17 @@ def salt_during_failover(stage: Stage) -> None:
     applying = stage.lab.background("salt", "*", "state.apply", "hadb", log=stage.writer.log.parent / "apply.txt")
     stage.wait_home(stage.passive)
     applying.wait(ORCHESTRATION_SECONDS)
+    # The command gives up a minion that is too busy to confirm its job, and the job goes on.
+    until(lambda: _runs_no_states(stage.lab, stage.passive), ORCHESTRATION_SECONDS, "the first run does not end", POLL)
     states = minions(document(stage.lab.apply(target=stage.passive)))[stage.passive]
     assert not failed(states), failed(states)
     assert not changed(states), changed(states)
     stage.wait_served(time.monotonic())
+
+
+def _runs_no_states(lab: Lab, node: str) -> bool:
+    asked = lab.verb("salt", "--out=json", "--static", "-t", "60", node, "state.running", check=False)
+    return bool(document(asked).get(node) == [])
 
 
 SCENARIOS = (
