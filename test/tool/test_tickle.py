@@ -7,6 +7,7 @@ import select
 import socket
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -14,7 +15,7 @@ import relay_pair
 from relay_pair import Host
 from scenario.wait import until
 
-from hadb_core.monitor import clients, netlink, packets, vips
+from hadb_core.monitor import clients, netlink, packets, relay, vips
 from hadb_core.monitor.relay import Relay, successors
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
@@ -107,6 +108,23 @@ def test_the_peer_hears_of_connections_to_a_vip_over_either_link_and_behind_a_fi
             lambda: heard.update(peer.take()) or heard >= wanted, 30, lambda: f"it has heard of {len(heard)}"
         )
     assert heard == wanted
+
+
+def test_a_node_that_has_rebooted_is_told_its_own_connections_and_its_peer_keeps_them(hosts) -> None:
+    _, active, passive = hosts
+    relay_pair.wire(*hosts)
+    peer, heard = relay_pair.started(passive, 2, 1), set()
+    left = [packets.Connection(relay_pair.VIPS[0], 3306, "192.0.2.1", port) for port in range(40000, 40050)]
+    own, other, port = relay_pair.links(1, 2)[0]
+    a_day_longer_up = relay._HEADER.pack(relay._VERSION, time.monotonic() + 86400, 0)
+    with active.does(socket.socket, socket.AF_INET, socket.SOCK_DGRAM) as earlier_boot:
+        earlier_boot.bind((own, port))
+        for some in (left[:25], left[25:]):
+            earlier_boot.sendto(a_day_longer_up + b"".join(map(relay._entry, some)), (other, port))
+    until(lambda: len(peer._young) == len(left), 30, "the peer has not heard of them")
+    rebooted = relay_pair.started(active, 1, 2)
+    until(lambda: heard.update(rebooted.take()) or heard == set(left), 30, lambda: f"it knows {len(heard)}")
+    assert peer.take() == left
 
 
 def test_the_next_connection_of_a_client_is_foreseen(hosts) -> None:

@@ -1,7 +1,7 @@
 """Telling the peer of each connection to a VIP as it is made, by UDP on every heartbeat link.
 
 The peer keeps those that the list on the volume does not have yet. Both nodes send from the port that they receive on,
-so a stateful firewall takes the other's datagrams for replies.
+so a stateful firewall takes the other's datagrams for replies. A node that has rebooted is told them back.
 """
 
 from __future__ import annotations
@@ -53,6 +53,7 @@ class Relay:
         self._unopened = [(str(own), str(peer), int(port)) for own, peer, port in links]
         self._links: list[socket.socket] = []
         self._young: dict[bytes, float] = {}
+        self._peer_uptime = 0.0
         self._lock = threading.Lock()
 
     def take(self) -> list[Connection]:
@@ -109,10 +110,26 @@ class Relay:
                 datagram = link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size)
                 version, sent_at, saved_at = _HEADER.unpack_from(datagram)
                 entries = [one for (one,) in struct.iter_unpack(f"{_ENTRY.size}s", datagram[_HEADER.size :])]
-                if version == _VERSION:
-                    self.heard_at = time.monotonic()
-                    with self._lock:
-                        remember(self._young, entries, sent_at, saved_at)
+                if version != _VERSION:
+                    continue
+                if _has_rebooted(self._peer_uptime, sent_at):
+                    self._tell_back()
+                self.heard_at, self._peer_uptime = time.monotonic(), sent_at
+                with self._lock:
+                    remember(self._young, entries, sent_at, saved_at)
+
+    def _tell_back(self) -> None:
+        """Send the peer its own connections, and keep them: either node may start the next server."""
+        with self._lock:
+            entries = list(self._young)
+        for first in range(0, len(entries), _IN_A_DATAGRAM):
+            self._send(entries[first : first + _IN_A_DATAGRAM])
+            time.sleep(_REST)
+
+
+def _has_rebooted(before: float, now: float) -> bool:
+    """Return whether the peer's clock has begun anew. A small step back is a datagram from the slower link."""
+    return before > now + _GREETING
 
 
 def remember(young: dict[bytes, float], entries: Sequence[bytes], sent_at: float, saved_at: float) -> None:
@@ -122,9 +139,8 @@ def remember(young: dict[bytes, float], entries: Sequence[bytes], sent_at: float
         young[entry] = sent_at
     while young:
         oldest, seen_at = next(iter(young.items()))
-        is_of_an_earlier_boot = seen_at > sent_at + _GREETING
         if len(young) <= _MOST and not (
-            saved_at and (seen_at < saved_at - _HANDSHAKE or is_of_an_earlier_boot)
+            saved_at and (seen_at < saved_at - _HANDSHAKE or _has_rebooted(seen_at, sent_at))
         ):
             return
         del young[oldest]
