@@ -98,18 +98,22 @@ class Monitor:
     def _readings(self) -> judge.Readings:
         here, segments = self._node, self._segments
         has_volume = here.has_volume()
+        # In this order. Starting the checks takes seconds on a busy node, and a server that comes up meanwhile must not
+        # be charged with the silence before it.
+        checked = self._checks.tick(has_volume)
+        has_server = has_volume and bool(here.server())
         found = [
             *self._disks.findings(),
             *(segment.finding() for segment in segments),
             *(conflict for segment in segments for conflict in segment.conflicts()),
             *(self._server.findings() if has_volume else [self._vips.finding()]),
             self._clients.unheard_peer(),
-            *self._checks.tick(has_volume),
+            *checked,
         ]
         is_measured = self._peer.is_measured and self._checks.is_measured
         return judge.Readings(
             has_volume=has_volume,
-            has_server=has_volume and bool(here.server()),
+            has_server=has_server,
             is_measured=is_measured and all(segment.is_measured for segment in segments),
             silent=max(segment.silent for segment in segments),
             found=[one for one in found if one],
