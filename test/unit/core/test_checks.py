@@ -432,3 +432,19 @@ def test_paths_that_outlast_a_timeout_are_refused_only_before_the_build(passive)
     passive.remove("cib.xml")
     remedies = [one["remedy"] for one in fresh.refusals(passive.run_all, passive.document)]
     assert len(remedies) == 2 and all("`max_pause: 180`" in one for one in remedies)
+
+
+def test_a_server_that_comes_up_during_a_slow_turn_of_the_monitor_has_had_no_outage(active, monkeypatch):
+    starting = (active.home / "s").rename(active.home / "s.new")
+    active.start().server_answers = False
+    active.watch()
+    assert "server-silent" in active.attributes[notices.SERVICE, "db1"]
+
+    def tick(_is_active):
+        starting.rename(active.home / "s")
+        return []
+
+    monkeypatch.setattr(active.monitor._checks, "tick", tick)
+    active.watch(1)
+    assert active.attributes["hadb-outage", "db1"] == "over"
+    assert active.attributes[notices.SERVICE, "db1"] == notices.WELL
