@@ -15,7 +15,7 @@ from scenario.functions.function_player import Player
 from scenario.functions.function_table import CALLS
 from scenario.lab import Lab
 from scenario.session import Session
-from scenario.stage import wait_whole
+from scenario.stage import home_of, wait_whole
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(70)]
 
@@ -28,7 +28,7 @@ _KEY = "  /etc/corosync/authkey"
 def test_every_function_does_what_it_says_and_is_put_back(converged: Lab, session: Session) -> None:
     session.touched()
     results.BUILD.mkdir(parents=True, exist_ok=True)
-    home = wait_whole(converged).home("db-server") or ""
+    home = home_of(converged)
     before = {node: _lasting(converged, node) for node in converged.nodes}
     pillars.refresh(converged)
     with closing(Salt(converged)) as salt:

@@ -15,7 +15,7 @@ from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
 from scenario.scenario import FAILOVER, Scenario, play
 from scenario.session import Session
-from scenario.stage import TAKEOVER_SECONDS, Stage, bad_paths, wait_paths, wait_whole
+from scenario.stage import TAKEOVER_SECONDS, Stage, bad_paths, home_of, wait_paths, wait_whole
 from scenario.wait import until
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(140)]
@@ -49,7 +49,7 @@ def test_a_volume_grows_with_its_lun_and_is_taken_over(
 
 def _enlarge(lab: Lab) -> None:
     """Let the array give the database's LUN more. The lab's array has to be off for that, so the database waits."""
-    home = wait_whole(lab).home("db-server") or ""
+    home = home_of(lab)
     lab.ask(home, "crm --wait resource stop db", timeout=TAKEOVER_SECONDS)
     lab.verb("power", lab.array, "off")
     # Paths of which a node has not noticed the loss would count as back.

@@ -35,7 +35,7 @@ from scenario.functions.function_call import STATES
 from scenario.functions.function_table import BY_THE_FORMULA, CALLS
 from scenario.lab import Lab, document
 from scenario.session import Session
-from scenario.stage import wait_whole
+from scenario.stage import home_of, wait_whole
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(80)]
 
@@ -50,7 +50,7 @@ def test_converged_cluster_is_left_alone_and_nothing_is_predicted(converged: Lab
     prediction = Prediction(converged, "converged")
     assert (prediction.different, prediction.returncode, prediction.failed, prediction.wrong()) == ([], 0, {}, [])
     assert changed(prediction.master) == {}
-    active = wait_whole(converged).home("db-server")
+    active = home_of(converged)
     for node, states in prediction.nodes.items():
         # What is on the volume is the duty of the node that has it; the other one tells what an empty one would get.
         asked = {tag: state for tag, state in states.items() if node == active or not tag.startswith("dbinstance_|-")}
@@ -60,7 +60,7 @@ def test_converged_cluster_is_left_alone_and_nothing_is_predicted(converged: Lab
 
 def test_drift_is_predicted_as_it_is_repaired_and_left_alone_meanwhile(converged: Lab, session: Session) -> None:
     session.touched()
-    active = wait_whole(converged).home("db-server") or ""
+    active = home_of(converged)
     before = {node: digest.node(converged, node) for node in converged.nodes}
     _drift(converged, active)
     prediction = Prediction(converged, "drifted")

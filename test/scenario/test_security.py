@@ -34,7 +34,7 @@ from scenario.secrets import ports, secrecy
 from scenario.secrets.secrecy import MASTER
 from scenario.secrets.watch import Watch
 from scenario.session import Session
-from scenario.stage import wait_whole
+from scenario.stage import home_of
 
 pytestmark = [pytest.mark.faults, pytest.mark.position(20)]
 
@@ -81,7 +81,7 @@ def test_no_secret_is_told_by_repairs_moves_and_fencing(
     control, wanted = secrecy.token(), secrecy.of_cluster(converged)
     for node in converged.nodes:
         converged.ask(node, _OPEN)
-    converged.ask(_active(converged), _OTHER)
+    converged.ask(home_of(converged), _OTHER)
     with _followed("moves", converged) as events, Watch(converged, (*converged.nodes, MASTER), wanted, control) as watch:
         texts = secrecy.runs(converged)
         secrecy.echo(converged, control)
@@ -95,7 +95,7 @@ def test_no_secret_is_told_by_repairs_moves_and_fencing(
 
 
 def test_nothing_listens_but_what_has_to(converged: Lab) -> None:
-    active, found = _active(converged), []
+    active, found = home_of(converged), []
     for node in converged.nodes:
         settings = converged.pillar["nodes"][node], converged.corosync, converged.database
         allowed = ports.on_node(*settings, active=node == active)
@@ -145,17 +145,12 @@ def _followed(stage: str, lab: Lab) -> Iterator[Path]:
         bus.stop()
 
 
-def _active(lab: Lab) -> str:
-    """Wait until the cluster is whole, and return the node with the database."""
-    return wait_whole(lab).home("db-server") or ""
-
-
 def _judge(
     lab: Lab, stage: str, watch: Watch, texts: dict[str, str], events: Path, control: str, say: Callable[[str], None]
 ) -> None:
     """Search everything, fail with all that was told too much, and say how closely it was looked."""
     wanted = secrecy.of_cluster(lab)
-    found, read = secrecy.examine(lab, wanted, control, _active(lab))
+    found, read = secrecy.examine(lab, wanted, control, home_of(lab))
     found += [*watch.findings(), *secrecy.examine_texts(texts, events, wanted, control)]
     secrecy.note(stage, watch, read, found)
     for line in watch.lines():
