@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from hadblab.errors import LabError
 from scenario.faults import dm_table
 from scenario.faults.faults import CALM, LOST_ARRAY, PIDS, POLL, SEEN_SECONDS, cut_all_paths
+from scenario.formula.interrupt import wait_minions
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage, bad_paths, forget
 from scenario.wait import until
@@ -145,6 +146,8 @@ def give_group_away(stage: Stage) -> None:
         for reason in stage.wait_refused("db-lvm", lab.nodes, _STOLEN):
             assert f"belongs to '{_THIEF}'" in reason, reason
         assert not any(stage.server_runs(node) for node in lab.nodes), "a server writes to another host's volume"
+        # The fenced node is back in the cluster before its minion is up.
+        wait_minions(lab)
         told = lab.verb("salt-run", "hadb.verify", check=False)
         assert told.returncode != 0 and f"belongs to {_THIEF}" in told.stdout + told.stderr, told.stdout + told.stderr
     finally:
