@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
+from types import SimpleNamespace
 
 import pytest
 import relay_pair
@@ -125,6 +126,28 @@ def test_a_node_that_has_rebooted_is_told_its_own_connections_and_its_peer_keeps
     rebooted = relay_pair.started(active, 1, 2)
     until(lambda: heard.update(rebooted.take()) or heard == set(left), 30, lambda: f"it knows {len(heard)}")
     assert peer.take() == left
+
+
+def test_a_client_that_waits_for_a_starting_server_is_listed_beside_those_of_the_node_before(
+    hosts, tmp_path, monkeypatch
+) -> None:
+    client, active, _ = hosts
+    relay_pair.wire(*hosts)
+    service, file = (relay_pair.VIPS[0], 3306), tmp_path / ".hadb-clients"
+    earlier = packets.Connection(*service, "192.0.2.2", 40000)
+    file.write_text(clients.packed([earlier]))
+    node = SimpleNamespace(mount_point=tmp_path, vips={"nova": (service[0], "eth0")}, relay=[], now=0)
+    node.server, node.is_mounted = lambda: 0, lambda: True
+    monkeypatch.setattr(clients.instance, "holder", os.getpid)
+    watched = clients.Clients(node)
+    for work in (watched.run, watched.save):
+        active.does(threading.Thread(target=work, daemon=True).start)
+    with (
+        active.does(socket.create_server, service),
+        client.does(socket.create_connection, service) as waiting,
+    ):
+        wanted = {earlier, packets.Connection(*service, *waiting.getsockname())}
+        until(lambda: clients.unpacked(file.read_text()) == wanted, 30, "it is not listed")
 
 
 def test_the_next_connection_of_a_client_is_foreseen(hosts) -> None:

@@ -14,7 +14,7 @@ import os
 import threading
 import time
 import zlib
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
 from hadb_core import files, untrusted
@@ -82,12 +82,15 @@ class Clients:
         return [finding("storage-stalled", f"writes to {self._node.mount_point} hang", remedy)]
 
     def run(self) -> None:
-        """Follow each server that runs on this node."""
+        """Follow each server that runs on this node, and the clients that wait for it."""
         while True:
             server = self._node.server()
             # MySQL starts before the VIPs, and the answer to a tickle has to reach this node.
-            if server and not _clients_wait(self._node) and any(map(sockets.is_local, self._vips)):
+            if server and not _clients_wait(self._node) and self._has_vip():
                 self._follow(server)
+            elif self._awaits_server():
+                self._list_waiting()
+                continue
             self._known, self.relay.saved_at = None, 0
             time.sleep(_IDLE_INTERVAL)
 
@@ -109,8 +112,28 @@ class Clients:
         else:
             os.utime(self._file.parent)
 
+    def _has_vip(self) -> bool:
+        return any(map(sockets.is_local, self._vips))
+
+    def _awaits_server(self) -> bool:
+        return _clients_wait(self._node) and self._has_vip() and self._node.is_mounted()
+
+    def _list(self, asked_at: float, connections: frozenset[Connection]) -> None:
+        self._known = asked_at, connections
+        if connections != self._saved:
+            self._changed.set()
+
+    def _list_waiting(self) -> None:
+        """List those at the held port too. In a failover the peer is down, so nobody else knows of them."""
+        left, next_look = self._left_behind(self.relay.peek()), 0.0
+        while self._awaits_server():
+            if (now := time.monotonic()) >= next_look:
+                self._list(now, left | self._ours(netlink.connections()))
+                next_look = now + _INTERVAL
+            time.sleep(_IDLE_INTERVAL)
+
     def _follow(self, server: int) -> None:
-        left = self._left_behind()
+        left = self._left_behind(self.relay.take())
         began, rounds = time.monotonic(), list(_ROUNDS)
         while server == self._node.server() and not _clients_wait(self._node):
             asked_at, live = time.monotonic(), self._ours(netlink.connections())
@@ -119,17 +142,14 @@ class Clients:
                 for connection in left - live:
                     with contextlib.suppress(OSError):
                         packets.tickle(connection, len(rounds) % 2 << 31)
-            self._known = asked_at, live | left if asked_at < began + _INHERITED else live
-            if self._known[1] != self._saved:
-                self._changed.set()
+            self._list(asked_at, live | left if asked_at < began + _INHERITED else live)
             next_round = began + rounds[0] - time.monotonic() if rounds else _INTERVAL
             time.sleep(min(_INTERVAL, max(_IDLE_INTERVAL, next_round)))
 
-    def _left_behind(self) -> frozenset[Connection]:
+    def _left_behind(self, young: Sequence[Connection]) -> frozenset[Connection]:
         """Return the connections of the server before, from the volume and from the peer."""
         with contextlib.suppress(OSError):
             self._saved = unpacked(untrusted.text(self._file, _LARGEST_LIST))
-        young = self.relay.take()
         return self._ours(self._saved.union(young, successors(young)))
 
     def _ours(self, some: Iterable[Connection]) -> frozenset[Connection]:

@@ -56,8 +56,13 @@ class Relay:
         self._peer_uptime = 0.0
         self._lock = threading.Lock()
 
+    def peek(self) -> list[Connection]:
+        """Return the peer's young connections, the oldest first."""
+        with self._lock:
+            return list(_connections(self._young))
+
     def take(self) -> list[Connection]:
-        """Return the peer's young connections, the oldest first, and forget them."""
+        """Return them too, and forget them."""
         with self._lock:
             young, self._young = self._young, {}
         return list(_connections(young))
