@@ -34,7 +34,7 @@ _APPLY_SECONDS = 180.0
 _REMOVED = "hadb.removed"
 # What says that it is hadb's: of that only what it takes to use the LUNs may be left.
 _LEFT = "grep -rlE '^# Managed by (Salt .hadb|hadb)' /etc /usr/sbin /usr/lib/ocf /usr/lib/systemd"
-_STORAGE = ("/etc/lvm/", "/etc/multipath", "/etc/apparmor.d/")
+_STORAGE = ("/etc/lvm/", "/etc/multipath", "/etc/initramfs-tools/hooks/hadb-multipath", "/etc/apparmor.d/")
 # Seconds that everything takes away and builds again, while the database is down.
 _ANEW = 600.0
 
