@@ -90,6 +90,7 @@ class Clients:
                 self._follow(server)
             elif self._awaits_server():
                 self._list_waiting()
+                # A rest here would delay the first tickles.
                 continue
             self._known, self.relay.saved_at = None, 0
             time.sleep(_IDLE_INTERVAL)

@@ -1,7 +1,7 @@
 """Telling the peer of each connection to a VIP as it is made, by UDP on every heartbeat link.
 
 The peer keeps those that the list on the volume does not have yet. Both nodes send from the port that they receive on,
-so a stateful firewall takes the other's datagrams for replies. A node that has rebooted is told them back.
+so a stateful firewall takes the other's datagrams for replies. A rebooted node gets its connections back.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ class Relay:
             return list(_connections(self._young))
 
     def take(self) -> list[Connection]:
-        """Return them too, and forget them."""
+        """Return the peer's young connections, the oldest first, and forget them."""
         with self._lock:
             young, self._young = self._young, {}
         return list(_connections(young))
