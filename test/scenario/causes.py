@@ -104,7 +104,7 @@ CAUSES: Mapping[str, str] = {
     "passwords changed in the server": "Access denied",
     "some blocks broken": "could not write to its disk",
     "volume group lacks a disk on the passive": r"lacks \d+ physical volumes",
-    "volume group given to another host": "somebody else has taken it",
+    "volume group given to another host": "belongs to 'thief'",
     "data directory full": "volume of the database was full",
     "active out of memory": "no memory left",
     "server refuses to start": "refused its configuration",

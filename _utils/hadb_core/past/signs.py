@@ -73,8 +73,9 @@ _RULES = (
     ("pacemaker-attrd", f"{OUTAGE}storage-stalled", "{1} had lost every path to a LUN, or its storage stalled"),
     ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
     # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.
+    # A read also waits while multipath leaves one dead path for another.
     ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> (?:\S+ )?LUN \S+ (?:cannot be read|is not there)",
-     "{1} had lost every path to a LUN"),
+     "{1} had lost every path to a LUN, or its storage stalled"),
     ("systemd", r"(corosync|pacemaker)\.service: Main process exited, code=(?:killed|dumped)",
      "{1} on {node} was killed or crashed"),
     ("pacemakerd", r"(pacemaker-\w+)\[\d+\] terminated with signal|Respawning (?:subdaemon )?(pacemaker-\w+)",

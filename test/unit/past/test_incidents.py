@@ -85,7 +85,7 @@ def test_a_long_recovery_is_no_calm() -> None:
         ("systemd", "Stopping pacemaker.service - Pacemaker High Availability Cluster Manager...",
          "pacemaker on db1 was stopped or restarted, by hand or by an upgrade"),
         ("pacemaker-attrd", " notice: Setting hadb-fitness[db2] in instance_attributes: fit -> LUN 360014051 cannot be read; `multipath -ll` there",
-         "db2 had lost every path to a LUN"),
+         "db2 had lost every path to a LUN, or its storage stalled"),
         ("pacemaker-attrd", " notice: Setting hadb-fitness[db2] in instance_attributes: (unset) -> fit", None),
         ("kernel", "Aborting journal on device dm-2-8.", "db1 could not write to its disk (dm-2)"),
         ("filesystem(db-fs)", "writing to /srv/db failed", "db1 could not write to its disk (/srv/db)"),
