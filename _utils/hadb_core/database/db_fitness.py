@@ -127,4 +127,6 @@ def certificate(node: str, name: str, path: str, first: pem.Certificate, now: fl
         renew = f"put a new certificate there, on both nodes: {path}"
         if path in db_tls.SETTINGS.values():
             renew = f"renew {db_tls.WHERE}, then `salt-run hadb.deploy`"
-        yield finding("certificate-expiring", f"{name} {path} expires in {left // _DAY:.0f} days", renew)
+        days = int(left // _DAY)
+        when = {0: "within a day", 1: "in 1 day"}.get(days, f"in {days} days")
+        yield finding("certificate-expiring", f"{name} {path} expires {when}", renew)

@@ -147,7 +147,7 @@ def expire_certificate(stage: Stage) -> None:
     try:
         lab.ask(stage.active, restart, timeout=FAILOVER)
         assert "expired" not in lab.ask(stage.active, verified, check=False).stdout
-        wait_ok(stage)
+        wait_status(stage, stage.active, f"^WARNING: .*{_CERTIFICATE} expires within a day")
         until(
             lambda: "expired" in lab.ask(stage.active, verified, check=False).stdout,
             2 * _CERTIFICATE_SECONDS,
