@@ -113,7 +113,9 @@ def test_a_certificate_is_told_before_it_expires() -> None:
 @pytest.mark.parametrize(("hours", "when"), [(23, "within a day"), (24, "in 1 day"), (48, "in 2 days")])
 def test_the_last_days_of_a_certificate_are_counted(hours, when):
     now = datetime.datetime(2026, 5, 1).timestamp()
-    (told,) = db_fitness.certificate("db1", "ssl_cert", "/c", pem.Certificate("", "", now + hours * 3600), now)
+    (told,) = db_fitness.certificate(
+        "db1", "ssl_cert", "/c", pem.Certificate("", "", now + hours * 3600), now
+    )
     assert told.found == f"ssl_cert /c expires {when}"
 
 
