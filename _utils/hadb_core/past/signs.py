@@ -49,6 +49,7 @@ SERVING = rf"Result of monitor operation for {SERVER} on \S+: (?:OK|ok)"
 """Said once after each start of the server, and of a Pacemaker that finds it running."""
 _STOPPED = r"Stopping (corosync|pacemaker)\.service"
 ON_PURPOSE = f"{SHUTDOWN}|{_STOPPED}"
+_NO_STORAGE = "{1} had lost every path to a LUN, or its storage stalled"
 _NO_PATH = r"remaining active paths: 0\b"
 _NO_WRITE = r"^writing to (\S+) (?:failed$|takes longer than)"
 _NO_ANSWER = r"the server \(process \d+\) lives, but does not answer"
@@ -70,12 +71,12 @@ _RULES = (
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stopped responding: frozen, panicked, or rebooting"),
-    ("pacemaker-attrd", f"{OUTAGE}storage-stalled", "{1} had lost every path to a LUN, or its storage stalled"),
+    ("pacemaker-attrd", f"{OUTAGE}storage-stalled", _NO_STORAGE),
     ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
     # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.
     # A read also waits while multipath leaves one dead path for another.
     ("pacemaker-attrd", r"Setting hadb-fitness\[(\S+)\].* -> (?:\S+ )?LUN \S+ (?:cannot be read|is not there)",
-     "{1} had lost every path to a LUN, or its storage stalled"),
+     _NO_STORAGE),
     ("systemd", r"(corosync|pacemaker)\.service: Main process exited, code=(?:killed|dumped)",
      "{1} on {node} was killed or crashed"),
     ("pacemakerd", r"(pacemaker-\w+)\[\d+\] terminated with signal|Respawning (?:subdaemon )?(pacemaker-\w+)",

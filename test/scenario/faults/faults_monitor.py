@@ -17,9 +17,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from hadblab import ssh
 from scenario.at_once import of_each
 from scenario.faults import count_arp
-from scenario.faults.faults import CALM, DEVICES, PIDS, POLL, strike
+from scenario.faults.faults import CALM, DEVICES, PIDS, strike
 from scenario.faults.faults_network import lose_clients
 from scenario.faults.faults_patience import ridden_out
+from scenario.formula.interrupt import wait_minions
 from scenario.lab import ARRAY_CARD, Lab
 from scenario.scenario import CUT_OFF, FAILOVER, Scenario
 from scenario.stage import Stage, clean_up
@@ -200,12 +201,7 @@ def without_salt(lab: Lab) -> Iterator[None]:
         yield
     finally:
         of_each(lab.nodes, lambda node: lab.ask(node, back))
-        until(
-            lambda: not lab.verb("salt", "*", "test.ping", check=False).returncode,
-            FAILOVER,
-            "no minions",
-            POLL,
-        )
+        wait_minions(lab)
 
 
 def lose_clients_without_salt(stage: Stage) -> None:
