@@ -102,7 +102,7 @@ def _incident(
 ) -> Incident:
     # Of one rank the first: the others follow from it.
     first = min(
-        _causes(found, {one.source for one in ended}),
+        _causes(found, events, {one.source for one in ended}),
         key=lambda sign: (sign.rank, sign.said.at),
         default=None,
     )
@@ -118,13 +118,18 @@ def _without_a_cause(events: Sequence[Event], away: Sequence[Outage]) -> str:
     return "the journals do not say why"
 
 
-def _causes(found: Sequence[Sign], sources: Collection[str]) -> Sequence[Sign]:
-    """Leave out that a node was stopped on purpose, where it was another one that lost the database."""
+def _causes(found: Sequence[Sign], events: Sequence[Event], sources: Collection[str]) -> Sequence[Sign]:
+    """Leave out an operator's acts that explain no outage: a stop of the passive node, a fencing without effect."""
     if not sources:
         return found
-    return [
-        sign for sign in found if sign.said.node in sources or not re.search(signs.ON_PURPOSE, sign.said.text)
-    ] or found
+    gone = {one.node for one in events if one.what in (outages.LOST, outages.FENCED, outages.BOOTED)}
+
+    def explains(said: Said) -> bool:
+        if request := re.search(signs.FENCE_REQUEST, said.text):
+            return request[1] in gone
+        return said.node in sources or not re.search(signs.ON_PURPOSE, said.text)
+
+    return [sign for sign in found if explains(sign.said)] or found
 
 
 def _event(line: Said) -> Event | None:
@@ -174,6 +179,9 @@ def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]
                 continue
         elif re.search(signs.SHUTDOWN, one.text):
             gone.add(one.node)
+        elif pill := re.search(signs.POISON_PILL, one.text):
+            # The node boots before msgwait is over and it counts as fenced.
+            gone.add(pill[1])
         elif what in (outages.LOST, outages.FENCED):
             gone.add(events[one].node)
         yield one
@@ -190,13 +198,17 @@ def _first_boots(events: Mapping[Said, Event], begins: Mapping[str, float]) -> s
 
 def _groups(said: Sequence[Said], away: Sequence[Outage]) -> list[list[Said]]:
     groups: list[list[Said]] = []
+    msgwait_ends = 0.0
     for one in said:
         before = groups[-1][-1].at if groups else 0.0
         recovering = any(past.at <= before and one.at <= past.at + (past.seconds or 0) + 1 for past in away)
-        if groups and (one.at - before < _CALM or recovering) and not _is_news(one, groups[-1], away):
+        soon = one.at - max(before, msgwait_ends) < _CALM
+        if groups and (soon or recovering) and not _is_news(one, groups[-1], away):
             groups[-1].append(one)
         else:
             groups.append([one])
+        if pill := re.search(signs.POISON_PILL, one.text):
+            msgwait_ends = one.at + int(pill[2])
     return groups
 
 

@@ -57,11 +57,13 @@ STALL = f"{_NO_PATH}|{_NO_WRITE}|{_NO_ANSWER}"
 """What a node says only after it has waited in vain, and its clients with it."""
 COMMAND = r"^by (\w+\.\w+): (.+)"
 """What hadb notes of an operator's command."""
+FENCE_REQUEST = r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)"
+POISON_PILL = r"^(\S+) has a poison pill; waiting (\d+) s"
 OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
 """What the monitor notes when its node's clients lose the service, and have it back."""
 _RULES = (
     (HADB, COMMAND, "{1}: {2}"),
-    ("pacemaker-fenced", r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)", "somebody had {1} fenced"),
+    ("pacemaker-fenced", FENCE_REQUEST, "somebody had {1} fenced"),
     ("systemd(?:-logind)?", SHUTDOWN, "somebody shut {node} down or rebooted it"),
     ("systemd", _STOPPED, "{1} on {node} was stopped or restarted, by hand or by an upgrade"),
     ("kernel", r"Out of memory: Killed process \d+ \((?:mariadbd|mysqld)\)",
@@ -100,6 +102,7 @@ _RULES = (
     (r"server\(\S+\)", r"the server answers its monitor with an error: (.+)",
      "the server on {node} answered its monitor with an error: {1}"),
     ("pacemaker-schedulerd", r"Actions: Fence \(\w+\) (\S+) '((?!peer is no longer part).+)'", "{1} had to be fenced: {2}"),
+    ("fence_hadb_sbd", POISON_PILL, "{1} was lost to the cluster, and got a poison pill because fencing by its BMC failed"),
     ("pacemaker-fenced", r"fence_hadb: (BMC .+?)(?: \]|$)", "fencing had failed: {1}"),
     ("fence_hadb", r"(\S+) was on and answered a ping",
      "{1} was running, but was lost to the cluster: its heartbeat links or its Corosync had failed"),
@@ -112,7 +115,7 @@ _RULES = (
 _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
-            "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", f"server({SERVER})",
+            "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", "fence_hadb_sbd", f"server({SERVER})",
             f"filesystem({FILESYSTEM})", HADB)  # fmt: skip
 """Whose lines in the journal count."""
 WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)

@@ -257,3 +257,16 @@ def test_a_node_whose_pacemaker_was_stopped_has_not_lost_the_database() -> None:
     assert [told(one) for one in known][-1] == f"again on db1, at least 54 s: {crashed}"
     later = Said(30, "db1", "pacemaker-controld", " notice: Node db2 state is now lost")
     assert [len(one.said) for one in incidents([*alone[:3], later])] == [2]
+
+
+def test_a_reset_by_sbd_is_one_incident_and_no_crash() -> None:
+    confirmed = "Peer db2 was terminated (reboot) by db1 on behalf of pacemaker-controld.6523@db1: OK"
+    said = [
+        Said(1000, "db1", "fence_hadb_sbd", "db2 has a poison pill; waiting 40 s, in which it resets itself"),
+        Said(1005, "db2", "kernel", "Linux version 6.12.0"),
+        Said(1040, "db1", "pacemaker-controld", confirmed),
+        Said(1047, "db1", "pacemaker-fenced", "fence_hadb: BMC 10.20.0.102 does not report the power state"),
+    ]
+    assert [told(one) for one in incidents(said)] == [
+        "db2 fenced: db2 was lost to the cluster, and got a poison pill because fencing by its BMC failed"
+    ]

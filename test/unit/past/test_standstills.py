@@ -65,3 +65,15 @@ def test_commands_are_named_and_what_follows_them_at_once_is_not_theirs():
         "db2 -> db1, 6 s: db2 had no power",
         "again on db1, 5 s: hadb.restore: the data is exchanged",
     ]
+
+
+def test_a_fencing_by_hand_is_the_cause_only_if_the_node_went() -> None:
+    request = "Client stonith_admin.3936 wants to fence (reboot) db1 using any device"
+    asked = [Said(990, "db2", "pacemaker-fenced", request)]
+    stalled = outage(1010, "db1", "over -> storage-stalled")
+    assert history(asked, stalled, outage(1123, "db1", "storage-stalled -> over")) == [
+        "stalled on db1, 120 s: db1 had lost every path to a LUN, or its storage stalled"
+    ]
+    lost = [Said(1011, "db2", "pacemaker-controld", "Node db1 state is now lost")]
+    (failover,) = history(asked, stalled, lost, moved(1012, "db1", "db2"))
+    assert failover.endswith("somebody had db1 fenced")
