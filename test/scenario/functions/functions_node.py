@@ -58,7 +58,7 @@ NODE = (
     Call("hadb_unit.well", PASSIVE, {"name": "corosync", "running": True}, lambda a, k: a is True),
     Call("hadb.lacking", PASSIVE, {}, lambda a, k: a == []),
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is False),
-    Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: sorted(a) == sorted(_TOPICS)
+    Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: set(a) == {*_TOPICS, "digest"}
          and not any(isinstance(found, dict) and "error" in found for found in a.values())
          and all(client["ok"] for client in a["clients"])),
     Call("hadb.surroundings", PASSIVE, {"seconds": 1}, lambda a, k: a["hostname"] == k.passive and bool(a["luns"]) and "vec1" in a["heard"] and bool(a["portals"])),
