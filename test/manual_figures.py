@@ -95,7 +95,11 @@ def _under_load(cells: dict[str, Sequence[str]]) -> Iterator[Sequence[str]]:
 
 
 def _one_writer() -> Iterator[Sequence[str]]:
-    outages = {one["name"]: one["outage"] for one in _kept("faults") if not one["findings"]}
+    # A run that was only too slow counts: without it the manual would show the quick ones alone.
+    measured = [
+        one for one in _kept("faults") if all("; the budget is " in found for found in one["findings"])
+    ]
+    outages = {one["name"]: one["outage"] for one in measured}
     return ((*words, f"{outages[name]:.1f} s ²") for name, words in ONE_WRITER.items() if name in outages)
 
 
