@@ -72,7 +72,7 @@ _RULES = (
     ("pacemaker-fenced", r"fence_hadb: (BMC \S+ took the command 'power off'.+?)(?: \]|$)", "fencing had failed: {1}"),
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
-     "{1} stopped responding: frozen, panicked, or rebooting"),
+     "{1} stopped responding: frozen, panicked, rebooting, or off the network"),
     ("pacemaker-attrd", f"{OUTAGE}storage-stalled", _NO_STORAGE),
     ("multipathd", _NO_PATH, "{node} had lost every path to a LUN"),
     # A node that loses its power a moment later takes its own journal's last seconds along. What it told its peer is kept there.

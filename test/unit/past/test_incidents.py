@@ -41,7 +41,7 @@ def test_one_incident_is_made_of_what_both_nodes_say() -> None:
     ping = Said(fenced.at, "db2", "fence_hadb", "db1 was on and did not answer a ping")
     (one,) = incidents([*said, ping])
     assert told(one) == snapshot(
-        "db1 -> db2, 8.2 s, db1 fenced: db1 stopped responding: frozen, panicked, or rebooting"
+        "db1 -> db2, 8.2 s, db1 fenced: db1 stopped responding: frozen, panicked, rebooting, or off the network"
     )
     assert len(journal(one)) == len(one.said) <= 61
 
