@@ -170,7 +170,7 @@ def _mutual(events: Mapping[Said, Event]) -> set[Said]:
 
 def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]:
     """Leave out the start of a node of which it is known how it ended: it may come minutes later, and is no new failure."""
-    gone = set()
+    gone, poisoned = set(), set()
     for one in lines:
         what = events[one].what if one in events else ""
         if what == outages.BOOTED:
@@ -182,6 +182,9 @@ def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]
         elif pill := re.search(signs.POISON_PILL, one.text):
             # The node boots before msgwait is over and it counts as fenced.
             gone.add(pill[1])
+            poisoned.add(pill[1])
+        elif what == outages.FENCED and events[one].node in poisoned:
+            poisoned.discard(events[one].node)
         elif what in (outages.LOST, outages.FENCED):
             gone.add(events[one].node)
         yield one

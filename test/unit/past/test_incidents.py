@@ -270,3 +270,7 @@ def test_a_reset_by_sbd_is_one_incident_and_no_crash() -> None:
     assert [told(one) for one in incidents(said)] == [
         "db2 fenced: db2 was lost to the cluster, and got a poison pill because fencing by its BMC failed"
     ]
+    later = incidents([*said, Said(9000, "db2", "kernel", "Linux version 6.12.0")])[1:]
+    assert [told(one) for one in later] == [
+        "db2 had crashed or lost its power: it started without having been shut down"
+    ]
