@@ -15,6 +15,7 @@ from bench.peer.cases import FROZEN, KILLED, OF_ALL, POWER, SIDES, SWITCHOVER, T
 from pages import filled, table
 from scenario.chaos import chaos_record
 from scenario.results import RELEASE
+from scenario.verdict.invariants import OVER_BUDGET
 from scenario.verdict.verdicts import PASS
 
 from hadb_core.checks.table import CHECKS, By
@@ -96,9 +97,7 @@ def _under_load(cells: dict[str, Sequence[str]]) -> Iterator[Sequence[str]]:
 
 def _one_writer() -> Iterator[Sequence[str]]:
     # A run that was only too slow counts: without it the manual would show the quick ones alone.
-    measured = [
-        one for one in _kept("faults") if all("; the budget is " in found for found in one["findings"])
-    ]
+    measured = [one for one in _kept("faults") if all(OVER_BUDGET in found for found in one["findings"])]
     outages = {one["name"]: one["outage"] for one in measured}
     return ((*words, f"{outages[name]:.1f} s ²") for name, words in ONE_WRITER.items() if name in outages)
 
