@@ -75,9 +75,11 @@ def _look(labs: dict[str, Lab]) -> None:
     listed = document(master.verb("salt-run", "--out=json", "hadb.status"))["clusters"]
     assert len(listed) == len(labs) and all(": OK: " in line for line in listed), listed
     told = of_each(
-        list(labs), lambda name: document(master.verb("salt-run", "--out=json", "hadb.status", name))
+        list(labs), lambda name: master.verb("salt-run", "--out=json", "hadb.status", name, check=False)
     )
-    assert {name: set(one["nodes"]) for name, one in told.items()} == {
+    for one in told.values():
+        assert one.returncode == 0, one.stdout + one.stderr
+    assert {name: set(document(one)["nodes"]) for name, one in told.items()} == {
         name: set(labs[name].nodes) for name in labs
     }
 

@@ -25,7 +25,7 @@ BLIND_SECONDS = 3.0
 # How findings begin that say no more than that nobody knows, or that follow from a cluster that is not whole.
 BLIND, NOT_WRITABLE = "I2: nobody looked", "I3: the filesystem is not mounted writable"
 # What only the finding of a run that was too slow says.
-OVER_BUDGET = "the budget is"
+OVER_BUDGET = "; the budget is "
 UNSERVED_SECONDS = 15.0
 # The client needs a moment to find a database that is back.
 _NOTICED_SECONDS = 2.0
@@ -184,7 +184,7 @@ def outage_within(log: ClientLog, end: float, budget: float) -> list[str]:
     if not log.acked:
         return ["I6: the client never got an answer"]
     gap = log.longest_gap(end)
-    return [f"I6: no answer for {gap.seconds:.1f} s; {OVER_BUDGET} {budget:g} s"] if gap.seconds > budget else []
+    return [f"I6: no answer for {gap.seconds:.1f} s{OVER_BUDGET}{budget:g} s"] if gap.seconds > budget else []
 
 
 def no_client_hangs(attempts: Iterable[Mapping[str, Any]], workers: int, since: float) -> list[str]:
