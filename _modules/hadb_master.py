@@ -22,9 +22,8 @@ __virtualname__ = "hadb_master"
 # What hadb consists of on a minion; sync_all asks for twenty other kinds too.
 _KINDS = ("utils", "modules", "states")
 # Seconds until the master asks a silent minion whether it is still at it, and until it gives that minion up. One that
-# says yes may take as long as it likes.
+# says yes may take as long as it likes. That question is a job too, and a busy minion needs over 10 s to start one.
 _PATIENT = {"timeout": 15, "gather_job_timeout": 30}
-_QUICK = {"timeout": 10, "gather_job_timeout": 10}
 # Seconds between two looks for answers.
 _POLL = 0.05
 # In the process of an orchestration: what the nodes have said a moment ago. Each answer counts once, then they are asked again.
@@ -51,7 +50,8 @@ def ask(
         ``{node: minion id}``; default: both nodes of the master's own pillar.
     quick
         Give up a silent minion when it takes twice as long as the others, after 4 seconds at the earliest; after 15
-        while no answer has come from a running cluster, or where that cluster is healthy.
+        while no answer has come from a running cluster, or where that cluster is healthy. If no minion answers, the
+        wait is 45 seconds, as without ``quick``.
 
     Returns ``{"found": {node: answer}, "failed": {node: {"error": why, "remedy": what to do, "silent": bool}}}``.
 
@@ -66,7 +66,7 @@ def ask(
     nodes = nodes or _nodes()
     accepted = _accepted()
     known = [minion for minion in nodes.values() if minion in accepted or not accepted]
-    how = {"arg": list(arg), "kwarg": kwarg, "tgt_type": "list", **(_QUICK if quick else _PATIENT)}
+    how = {"arg": list(arg), "kwarg": kwarg, "tgt_type": "list", **_PATIENT}
     asked = _in_time if quick else __salt__["saltutil.cmd"]
     returned = asked(known, function, **how) if known else {}
     read = remote.read(nodes.values(), returned)

@@ -145,6 +145,18 @@ def test_a_silent_node_is_waited_for_once():
     assert master.questions == ["hadb.facts"]
 
 
+def test_two_busy_minions_are_not_taken_for_silent_ones():
+    master = FakeMaster(hadb_facts=both({"cluster": {}}))
+    first_sign_of_life = 27
+
+    def busy(minions, function, **how):
+        salt_gives_up = how["timeout"] + how["gather_job_timeout"]
+        return master.cmd(minions, function, **how) if first_sign_of_life < salt_gives_up else {}
+
+    master.module._in_time = busy
+    assert master.module.facts(["cluster"], quick=True) == both({"cluster": {}})
+
+
 def test_the_question_ends_before_the_client_that_asked_it(monkeypatch):
     ended = []
 
