@@ -59,7 +59,9 @@ def test_a_backup_with_holes_is_planned_by_its_lengths(small):
 
 @pytest.mark.parametrize("small", EACH_SERVER, indirect=True)
 def test_a_backup_stops_when_its_directory_fills_up(small):
-    (small.work / "run/progress").write_text(f"fallocate -l {800 - 90}M /run/site/filler")
+    # A copy of MariaDB 10.11 takes only 17 MiB. MySQL does not begin its own with less than 77 MiB free.
+    left = RESERVE + (26 if small.flavour == "mysql" else 8) * MIB
+    (small.work / "run/progress").write_text(f"fallocate -l {800 * MIB - left} /run/site/filler")
     with pytest.raises(Failed, match="MiB free.*keep fewer"):
         small.backup(progress=True)
     assert list(small.share.iterdir()) == [] and "MiB free" in small.call("dbbackup.last")["error"]
