@@ -166,6 +166,8 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
     assert changed <= {
         "sync_binlog",
         "innodb_flush_method",
+        "innodb_io_capacity",
+        "innodb_io_capacity_max",
         "open_files_limit",
         "tmpdir",
         "slave_load_tmpdir",
