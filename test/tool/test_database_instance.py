@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from agent_chroot import wait_until
 from chroots import SERVERS
 from database_agent import INSTANCE
 from database_chroot import Failed, Node, small
@@ -428,8 +429,8 @@ def test_the_cluster_agent_runs_the_instance(instance: Node) -> None:
     assert agent("monitor") == agent("monitor", depth=10) == 0
     (pid,) = _servers(instance)
     os.kill(pid, signal.SIGKILL)
-    while _servers(instance):
-        time.sleep(0.1)
+    # The agent looks only for this directory, which stays until the process is reaped.
+    wait_until(lambda: not Path(f"/proc/{pid}").exists())
     assert agent("monitor") == 7
     assert agent("start") == agent("stop") == 0
     assert agent("monitor") == 7
