@@ -70,7 +70,7 @@ def _maintenance(stage: Stage, node: str) -> Iterator[None]:
 def _upgrade(stage: Stage, node: str) -> Iterator[None]:
     """Bring the release before to both nodes, and today's formula meanwhile."""
     with TemporaryDirectory() as folder:
-        with released.in_place(released.unpack(Path(folder))):
+        with released.in_place(released.unpack(Path(folder), released.COMMITS[-1])):
             stage.lab.apply()
         with _apply(stage, node):
             yield

@@ -14,8 +14,7 @@ from xml.etree import ElementTree
 
 from scenario.lab import CHECKOUT
 
-COMMIT = "90c44c6"
-BEFORE_1_0 = (COMMIT, "1c51678")
+BEFORE_1_0 = ("90c44c6", "1c51678")
 BEFORE_1_1 = (*BEFORE_1_0, "0859e13")
 COMMITS = (*BEFORE_1_1, "aa3cc832")  # the last one is 1.1.0
 # The lab's front end pushes the formula of this folder instead of its own.
@@ -43,7 +42,7 @@ class NotThereError(Exception):
     """This clone does not have the release."""
 
 
-def unpack(folder: Path, commit: str = COMMIT, checkout: Path = CHECKOUT) -> Path:
+def unpack(folder: Path, commit: str, checkout: Path = CHECKOUT) -> Path:
     """Put the formula of a release into a folder and return it. Raises NotThereError, as in a shallow clone."""
     argv = ["git", "-C", str(checkout), "archive", commit, "--", *_TREES]
     done = run(argv, capture_output=True, check=False)
