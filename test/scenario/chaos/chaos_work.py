@@ -81,7 +81,8 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
         WHOLE_SECONDS,
         "a node has not joined again",
     )
-    for node, states in minions(document(stage.lab.apply())).items():
+    # `salt` gives up on a minion that is busy with a takeover, whose run goes on.
+    for node, states in minions(document(stage.lab.apply("queue=True"))).items():
         assert not failed(states), f"{node}: {failed(states)}"
 
 
