@@ -22,9 +22,12 @@ def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]
     in_force
         The server's global variables. What is not one (``user``) is not compared.
     """
+    written = db_config.of_server(text)
+    if "skip_log_bin" in written:
+        written = {"log_bin": "OFF", **written}
     return {
         name: {"file": value, "in_force": _in_unit_of(value, in_force[name])}
-        for name, value in db_config.of_server(text).items()
+        for name, value in written.items()
         if name in in_force and not _met(name, plain(value), plain(in_force[name]), in_force)
     }
 
