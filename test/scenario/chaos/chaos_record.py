@@ -91,8 +91,10 @@ class Record:
 
 def outcome(step: Step, result: Result, commit: str) -> Outcome:
     """Return what is kept of a step's result."""
+    # A traceback names this machine's paths, and the step's evidence has it.
+    findings = [finding.partition("\n")[0] for finding in result.findings]
     return Outcome(step.number, step.kind, step.text, verdict(result.findings), result.outage, result.fenced,
-                   result.findings, list(result.cases), result.took, result.writes, commit)  # fmt: skip
+                   findings, list(result.cases), result.took, result.writes, commit)  # fmt: skip
 
 
 def upper_bound(failures: int, steps: int) -> float | None:
