@@ -134,7 +134,7 @@ BY_NAME = {fault.name: fault for fault in FAULTS}
 
 @pytest.fixture(autouse=True)
 def _release(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(released, "unpack", lambda _folder: Path("/release"))
+    monkeypatch.setattr(released, "unpack", lambda _folder, _commit: Path("/release"))
 
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.name.replace(" ", "-"))
