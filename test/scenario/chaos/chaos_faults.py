@@ -17,7 +17,6 @@ from scenario.chaos.chaos_rules import (
     ANY_TIME,
     HANGS,
     PASSIVE,
-    REJOINS,
     RETURNS,
     SLOWS,
     SPLITS,
@@ -27,8 +26,8 @@ from scenario.chaos.chaos_rules import (
     Harm,
 )
 from scenario.chaos.chaos_work import WORK
-from scenario.faults import faults_quorum, scenarios
-from scenario.faults.faults import CALM, DEVICES, LOST_ARRAY, LOST_PATH, PIDS, WAKE
+from scenario.faults import scenarios
+from scenario.faults.faults import CALM, LOST_ARRAY, LOST_PATH, PIDS, WAKE
 from scenario.faults.faults_network import LOSS
 from scenario.faults.faults_node import NO_MEMORY, busy
 from scenario.scenario import FAILOVER, NO_OUTAGE
@@ -101,15 +100,12 @@ def _of_either(part: str) -> tuple[Fault, ...]:
 
     paths = tuple(f"{part} {network}" for network in ("san1", "san2"))
     slow, server = frozenset({SLOWS}), frozenset({STRIKES_SERVER})
-    # systemd restarts corosync-qdevice, which requires Corosync. Pacemaker then restarts its fencer and the devices.
-    rejoins = (REJOINS,) if faults_quorum.KEY in sites.chosen().pillar else ()
-    devices = (*DEVICES, *(f"{device}-sbd" for device in DEVICES)) if rejoins else ()
     return (
         Fault(f"{part} powered off", _by_lab("power {} off"), part, 3.0, ("A1", "S12") if active else ("A2",), (part,),
               budget=outage, **gone(RETURNS, ANY_TIME)),
         Fault(f"{part} frozen", _by_lab("freeze {}"), part, 3.0, cases("A5"), (part,), budget=outage, **gone(RETURNS, ANY_TIME)),
         Fault(f"corosync of the {part} killed", _by_script("kill -9 $(pidof corosync)"), part, 1.0, cases("C1"), (part,),
-              budget=outage, explained=devices, **gone(RETURNS, *rejoins)),
+              budget=outage, **gone(RETURNS)),
         # In company the active may also get rid of the database before anybody has to fence it. It is healed at once, as
         # in the scenario of its own: a node that boots without the array is another fault.
         Fault(f"all storage paths of the {part} lost", _by_lab("cut san1 {}", "cut san2 {}"), part, 2.0,

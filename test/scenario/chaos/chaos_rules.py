@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from scenario.faults.faults import CALM
 from scenario.scenario import COLD_START, NO_OUTAGE
@@ -24,7 +24,6 @@ _ENOUGH = (PARTS, *(frozenset(both) for both in (
 
 # What a fault is like.
 RETURNS = "returns"  # the node that it takes away comes back by itself, fit for the database
-REJOINS = "rejoins"  # the node that it takes away may be back before anybody fences it
 STAYS = "stays"  # the node that it takes away goes on running
 STRIKES_SERVER = "strikes the server"  # which then is started again
 HANGS = "hangs"  # what it strikes lives and says nothing: while it starts, that is noticed only when the start's time is over
@@ -174,8 +173,7 @@ def follows(first: Fault, moment: Moment, second: Fault) -> bool:
 
 def expected(pair: Pair) -> Expected:
     """Return what is to become of the cluster: budgets add up, and each fault may have its node fenced once."""
-    # A moment of a recovery comes only after the fencing.
-    first, second = pair.first if pair.moment else _unless_back(pair.first), _unless_back(pair.second)
+    first, second = pair.first, pair.second
     fenced, perhaps, budget = (*first.fenced, *second.fenced), (*first.perhaps, *second.perhaps), first.budget + second.budget
     cases = (*first.cases, *second.cases)
     if pair.moment and pair.moment.fact == BACK:
@@ -193,10 +191,6 @@ def expected(pair: Pair) -> Expected:
 def other_part(part: str) -> str:
     """Return ``passive`` for ``active`` and the other way round."""
     return PASSIVE if part == ACTIVE else ACTIVE
-
-
-def _unless_back(fault: Fault) -> Fault:
-    return replace(fault, fenced=(), perhaps=fault.fenced) if REJOINS in fault.traits else fault
 
 
 def _once(*words: str) -> tuple[str, ...]:

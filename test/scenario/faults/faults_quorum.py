@@ -43,6 +43,15 @@ def return_alone(stage: Stage) -> None:
     stage.wait_fenced(stage.active)
 
 
+def kill_corosync(stage: Stage) -> None:
+    """kill -9 of Corosync on the active node: no restart of corosync-qdevice brings it back."""
+    stage.lab.ask(stage.active, "kill -9 $(pidof corosync)")
+    # Ten times systemd's RestartSec, and long before the node loses its power.
+    stage.watch(1.0)
+    assert stage.lab.ask(stage.active, "systemctl is-active corosync || true").stdout.strip() == "failed"
+    stage.wait_home(stage.passive)
+
+
 def remove_and_add(stage: Stage) -> None:
     """The device leaves the pillar and returns, while the database runs."""
     lab, server = stage.lab, stage.server(stage.active)
@@ -61,5 +70,6 @@ SCENARIOS = (
     Scenario("quorum device, split", split, fenced=("passive",)),
     Scenario("quorum device lost", lose_device),
     Scenario("quorum device, one node alone", return_alone, fenced=("active",), budget=COLD_START + FAILOVER),
+    Scenario("quorum device, corosync killed", kill_corosync, fenced=("active",), budget=FAILOVER),
     Scenario("quorum device removed and added", remove_and_add),
 )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from itertools import combinations
 
 import pytest
@@ -12,7 +11,6 @@ from scenario.chaos.chaos_rules import (
     BACK,
     PARTS,
     PASSIVE,
-    REJOINS,
     SLOWS,
     SPLITS,
     STAYS,
@@ -100,15 +98,6 @@ def test_node_on_standby_can_die_and_is_fenced() -> None:
     assert not later("planned switchover", MOUNT, PASSIVE, "planned switchover")
     found = expected(Pair(fault("planned switchover"), fault("active powered off"), Moment(MOUNT, PASSIVE)))
     assert (found.fenced, found.perhaps) == ((ACTIVE,), ())
-
-
-def test_only_a_node_that_can_rejoin_may_go_unfenced() -> None:
-    killed, cut = fault("corosync of the active killed"), fault("heartbeat cable hb1 cut")
-    rejoining = replace(killed, traits=killed.traits | {REJOINS})
-    assert expected(Pair(killed, cut)).fenced == (ACTIVE,)
-    found = expected(Pair(rejoining, cut))
-    assert (found.fenced, found.perhaps) == ((), (ACTIVE,))
-    assert expected(Pair(rejoining, cut, Moment(MOUNT, PASSIVE))).fenced == (ACTIVE,)
 
 
 def test_budgets_add_up_and_so_does_what_is_explained() -> None:
