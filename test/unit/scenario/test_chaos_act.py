@@ -72,7 +72,7 @@ class Lab:
             self.wrong.discard(f"busy {node}")
         return SimpleNamespace(stdout="")
 
-    def apply(self) -> SimpleNamespace:
+    def apply(self, *_words: str) -> SimpleNamespace:
         self.done.append(f"applied {os.environ.get('HADB_LAB_FORMULA', 'today')}")
         return SimpleNamespace(stdout=json.dumps({node: {"a_|-b_|-c_|-d": {"result": True}} for node in self.nodes}))
 
