@@ -6,6 +6,7 @@ Reads only. Salt knows its functions as ``hadb``, like those of ``hadb.py``.
 import contextlib
 import grp
 import json
+import os
 import pathlib
 import pwd
 import re
@@ -130,6 +131,7 @@ def _system(settings: Settings) -> dict[str, Any]:
         "time": time.time(),
         "salt": salt.version.__version__,
         "core": VERSION,
+        "cpus": os.cpu_count(),
         "digest": documents.digest(settings),
         "interfaces": _interfaces(links),
         "unlinked": [link["ifname"] for link in links if "LOWER_UP" not in link["flags"]],

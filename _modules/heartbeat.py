@@ -222,7 +222,7 @@ def bond_options(bond: str, options: dict[str, str]) -> None:
 
     .. code-block:: bash
 
-        salt db1 heartbeat.bond_options bond1 '{arp_interval: 200}'
+        salt db1 heartbeat.bond_options bond1 '{arp_interval: 100}'
     """
     # On the command line a number arrives as one.
     words = [str(word) for pair in options.items() for word in pair]

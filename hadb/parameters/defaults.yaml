@@ -9,7 +9,7 @@ heartbeat:
   bond:
     name: bond1
     mode: active-backup
-    arp_interval: 200         # ms; carrier alone does not see a dead path behind a media converter
+    arp_interval: 100         # ms; carrier alone does not see a dead path behind a media converter
 corosync:
   port: 5405
   token: 1000                 # ms, corosync.conf(5); for direct cables, docs/decisions/0062

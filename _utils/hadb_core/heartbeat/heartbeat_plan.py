@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from hadb_core.errors import Refused
@@ -83,7 +84,7 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     for interface in unrivalled:
         _refuse_foreign(facts, interface, ours)
     new = {interface.name: interface for interface in wanted}
-    leaving = [old for name, old in ours.items() if old != new.get(name) and _live(facts, old)]
+    leaving = [old for name, old in ours.items() if not _stays_up(old, new.get(name)) and _live(facts, old)]
     if leaving and facts["corosync_running"]:
         raise Refused(
             f"Corosync is running and would lose {', '.join(f'{old.name} ({old.address})' for old in leaving)}",
@@ -108,12 +109,21 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     return Plan(tuple(steps), (*remarks, *facts.get("unknown", ())))
 
 
+def _stays_up(old: Interface | None, new: Interface | None) -> bool:
+    """Return whether they differ at most in the ARP interval, which a bond takes while it carries traffic."""
+
+    def lasting(one: Interface) -> Interface:
+        return replace(one, options=tuple(pair for pair in one.options if pair[0] != "arp_interval"))
+
+    return old is not None and new is not None and lasting(old) == lasting(new)
+
+
 def _tolerated_rivals(
     facts: Facts, wanted: Sequence[Interface], ours: Mapping[str, Interface]
 ) -> dict[str, list[str]]:
     """Return what else configures each interface that a running cluster has. Raises Refused for any other one."""
     rivals = {one.name: found for one in wanted if (found := list(_rivals(facts, one)))}
-    in_use = {one.name for one in wanted if facts["corosync_running"] and ours.get(one.name) == one}
+    in_use = {one.name for one in wanted if facts["corosync_running"] and _stays_up(ours.get(one.name), one)}
     if in_the_way := [rival for name, some in rivals.items() if name not in in_use for rival in some]:
         generate = "netplan generate; " if facts["manager"] == NETPLAN else ""
         reload = f" and run `{generate}networkctl reload`" if facts.get("applied") else ""

@@ -32,6 +32,8 @@ MAX_SKEW = 10.0
 SALT_FLOOR = {3006: (3006, 17), 3007: (3007, 9)}
 # The releases that hadb/parameters/os_family/Debian.yaml has the names of packages for.
 UBUNTU = ("22", "24", "26")
+# An active-backup bond changes cables in five ARP intervals. The sixth is for sending the token again.
+_ARP_INTERVALS_PER_TOKEN = 6
 
 
 def check(document: Document, facts: Facts) -> list[Finding]:
@@ -94,6 +96,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     found += _misspelt_repository(document, told.values(), in_use=True)
     found += dict.fromkeys(one for system in told.values() for one in system.get("certificate_warnings", ()))
     found += [f"{node}: {one['found']}" for node, system in told.items() for one in system.get("cables", ()) if one.get("warning")]
+    found += [*_slow_bond(document), *_single_cpus(document, told)]
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
         f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
@@ -102,6 +105,27 @@ def warnings(document: Document, facts: Facts) -> list[str]:
         # Once the pair is built, the check of the membership tries them.
         if (front_end := system.get("unread_firewall")) and not system.get("paths")
     ]
+
+
+def _slow_bond(document: Document) -> Iterator[str]:
+    heartbeat, token = document["heartbeat"], document["corosync"]["token"]
+    bond, longest = heartbeat["bond"], token // _ARP_INTERVALS_PER_TOKEN
+    has_idle_cable = heartbeat["manage"] and heartbeat["mode"] == "bond" and bond["mode"] == "active-backup"
+    if has_idle_cable and bond["arp_interval"] > longest:
+        yield (
+            f"hadb:heartbeat:bond:arp_interval: {bond['arp_interval']} ms is too slow for Corosync's token of "
+            f"{token} ms, so the loss of one cable can get a node fenced; remove the key, or write at most {longest}"
+        )
+
+
+def _single_cpus(document: Document, systems: Facts) -> Iterator[str]:
+    """Corosync spins while it waits for the device's vote and a client's request is pending (libqb's ipcs.c)."""
+    for node, system in systems.items():
+        if system.get("cpus") == 1 and document["corosync"].get("quorum_device"):
+            yield (
+                f"{node}: has only one CPU, on which Corosync can starve corosync-qdevice, so a healthy node can be "
+                "fenced; add a second CPU, or remove hadb:corosync:quorum_device"
+            )
 
 
 def lasting(document: Document, facts: Facts) -> Iterator[Finding]:

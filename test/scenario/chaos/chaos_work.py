@@ -13,12 +13,15 @@ from tempfile import TemporaryDirectory
 
 from scenario.chaos.chaos_rules import LASTS, MOVES, PASSIVE, SLOWS, STAYS, Fault, Harm
 from scenario.faults.faults import SEEN_SECONDS
-from scenario.formula import released
+from scenario.formula import pillars, released
 from scenario.formula.salt_result import failed, minions
 from scenario.lab import ORCHESTRATION_SECONDS, document
 from scenario.scenario import FAILOVER
 from scenario.stage import WHOLE_SECONDS, Stage
 from scenario.wait import until
+
+# docs/howto/upgrade.md
+_FOR_A_ROLLBACK = {"hadb:heartbeat:bond:arp_interval": 100}
 
 
 def _meanwhile(*words: str) -> Harm:
@@ -70,7 +73,8 @@ def _maintenance(stage: Stage, node: str) -> Iterator[None]:
 def _upgrade(stage: Stage, node: str) -> Iterator[None]:
     """Bring the release before to both nodes, and today's formula meanwhile."""
     with TemporaryDirectory() as folder:
-        with released.in_place(released.unpack(Path(folder), released.COMMITS[-1])):
+        before = released.unpack(Path(folder), released.COMMITS[-1])
+        with released.in_place(before), pillars.saying(stage.lab, _FOR_A_ROLLBACK):
             stage.lab.apply()
         with _apply(stage, node):
             yield

@@ -96,6 +96,17 @@ def cut_one_cable(stage: Stage) -> None:
     stage.watch(CALM)
 
 
+def cut_each_cable(stage: Stage) -> None:
+    """The bond changes cables before Corosync loses the token. A slow one loses it only at times, so it is repeated."""
+    lab, ring = stage.lab, "corosync-quorumtool -s | grep 'Ring ID'"
+    before = lab.ask(stage.active, ring).stdout
+    for cable in ("hb1", "hb2") * 6:
+        for verb in ("cut", "heal"):
+            lab.verb(verb, cable)
+            stage.watch(2 * lab.corosync["token"] / 1000)
+        assert lab.ask(stage.active, ring).stdout == before, f"the loss of {cable} cost the token"
+
+
 def cut_both_cables(stage: Stage) -> None:
     """Both heartbeat cables are cut: the node with the database must win the race to fence."""
     for cable in ("hb1", "hb2"):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from scenario.faults.faults import POLL
+from scenario.faults.faults import POLL, cut_each_cable
 from scenario.faults.faults_monitor import wait_ok
 from scenario.scenario import Scenario
 from scenario.stage import Stage
@@ -90,4 +90,7 @@ SCENARIOS = (
     Scenario("status, a restart of corosync is due", change_the_port),
     Scenario("status, vgs hangs on the passive", hang_vgs),
 )
-OF_A_BOND = (Scenario("status, a bond has lost a cable", unplug_a_bond),)
+OF_A_BOND = (
+    Scenario("status, a bond has lost a cable", unplug_a_bond),
+    Scenario("each cable of the bond cut", cut_each_cable),
+)

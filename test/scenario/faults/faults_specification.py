@@ -74,14 +74,6 @@ def rotate_logs(stage: Stage) -> None:
     )
 
 
-def cut_each_cable(stage: Stage) -> None:
-    """The bond carries the cluster over either cable."""
-    for cable in ("hb1", "hb2"):
-        stage.lab.verb("cut", cable)
-        stage.watch(faults.CALM)
-        stage.lab.verb("heal", cable)
-
-
 def _offer_empty(lab: Lab, version: str, *names: str) -> None:
     with tempfile.TemporaryDirectory() as folder:
         for name in names:
@@ -92,7 +84,7 @@ def _offer_empty(lab: Lab, version: str, *names: str) -> None:
 
 SCENARIOS = (
     Scenario("planned switchover", faults.switch_over_unrefused, budget=FAILOVER),
-    Scenario("each cable of the bond cut", cut_each_cable),
+    Scenario("each cable of the bond cut", faults.cut_each_cable),
     Scenario("logs rotated", rotate_logs),
     Scenario("unattended upgrades", upgrade_unattended),
     Scenario("reboot of the active", partial(reboot, part="active"), budget=FAILOVER),

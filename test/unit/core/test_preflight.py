@@ -201,7 +201,7 @@ def test_of_a_name_and_a_pillar():
     assert of_db2({"hostname": "db2.example.org", "digest": "0123"}) == snapshot(
         [
             "db2, name: expected host name db2; found db2.example.org. What to do: the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
-            "db2, pillar: expected the pillar that the master has (fingerprint f8dca95ba3795348); found 0123. What to do: give both nodes and the master ('*_master' in top.sls) the same hadb pillar, then `salt '*' saltutil.refresh_pillar`; with `pillar_cache` first `salt-run pillar.clear_pillar_cache`",
+            "db2, pillar: expected the pillar that the master has (fingerprint ff0e2b3563d8eecb); found 0123. What to do: give both nodes and the master ('*_master' in top.sls) the same hadb pillar, then `salt '*' saltutil.refresh_pillar`; with `pillar_cache` first `salt-run pillar.clear_pillar_cache`",
         ]
     )
 
@@ -518,3 +518,30 @@ def test_a_rival_network_file_of_a_running_cluster_and_a_lax_certificate_stop_no
     facts["db1"]["system"]["certificate_warnings"] = facts["db2"]["system"]["certificate_warnings"] = ["lax"]
     assert check(document(), facts) == []
     assert warnings(document(), facts) == ["lax", "db1: vec1 is in 00-lan.network"]
+
+
+@pytest.mark.parametrize(
+    ("bond", "token", "is_slow"),
+    [
+        ({}, 1000, False),
+        ({"arp_interval": 166}, 1000, False),
+        ({"arp_interval": 200}, 1000, True),
+        ({"arp_interval": 200}, 3000, False),
+        ({"arp_interval": 200, "mode": "802.3ad"}, 1000, False),
+    ],
+)
+def test_a_bond_that_changes_cables_too_slowly_for_the_token_is_warned_of(bond, token, is_slow):
+    site = changed("corosync:token", token)
+    site["heartbeat"]["bond"].update(bond)
+    assert warnings(site, blank()) == []
+    site["heartbeat"]["mode"] = "bond"
+    remedies = [one.partition("; ")[2] for one in warnings(site, blank())]
+    assert remedies == (["remove the key, or write at most 166"] if is_slow else [])
+
+
+def test_a_single_cpu_is_warned_of_only_with_a_quorum_device():
+    facts = blank()
+    facts["db1"]["system"]["cpus"], facts["db2"]["system"]["cpus"] = 2, 1
+    assert warnings(document(), facts) == []
+    (warning,) = warnings(changed("corosync:quorum_device", {"address": "10.20.0.30"}), facts)
+    assert warning.startswith("db2: has only one CPU")

@@ -169,6 +169,24 @@ def test_a_bond_option_that_drifted_is_set_again() -> None:
     assert converge(node, as_bond()) == ["bond_options"]
 
 
+def test_the_arp_interval_changes_under_a_running_corosync_and_the_mode_does_not() -> None:
+    node = Node()
+    converge(node, as_bond())
+    node.corosync_running = True
+    assert converge(node, as_bond(arp_interval=100)) == ["write_file", "bond_options"]
+    assert node.links["bond1"]["options"]["arp_interval"] == "100"
+    with pytest.raises(Refused, match="would lose bond1"):
+        plan(node.facts(), as_bond(mode="balance-rr"))
+
+
+def test_a_rival_file_does_not_make_a_new_arp_interval_stop_the_run() -> None:
+    node = Node()
+    converge(node, as_bond())
+    node.corosync_running = True
+    node.declared["vec1"] = "/etc/network/interfaces"
+    assert "vec1 is configured in" in plan(node.facts(), as_bond(arp_interval=100)).remarks[0]
+
+
 def test_an_address_is_not_changed_under_a_running_corosync() -> None:
     node = Node()
     converge(node, as_links())
