@@ -23,12 +23,12 @@ class Storage:
     """Decides when the active node may stop waiting for its LUNs; with ``after`` 0 never."""
 
     after: int
-    _shared: bool = False
+    is_shared: bool = False
 
     def gives_up(self, stalled: float, peer: Reach) -> bool:
         """Take one look. A pause that the peer has seen too is the array's, also when its paths return first."""
-        self._shared = stalled >= TOLD and (self._shared or peer.storage != OK)
-        return bool(self.after) and stalled >= max(PEER_REPORT_DUE, self.after) and not self._shared
+        self.is_shared = stalled >= TOLD and (self.is_shared or peer.storage != OK)
+        return bool(self.after) and stalled >= max(PEER_REPORT_DUE, self.after) and not self.is_shared
 
 
 @dataclass(frozen=True)

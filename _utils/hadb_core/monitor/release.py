@@ -38,6 +38,10 @@ class LunRelease:
         elif not self._node.has_volume():
             # Nothing is to be ridden out here, and every LVM command would hang.
             self._disks.queue(not self._storage.after)
+        elif self._storage.after and self._storage.is_shared:
+            self._log(
+                f"waiting for the LUNs: {self._node.other} has not shown that it had them the whole time"
+            )
         elif self._is_alone and self._disks.is_hopeless():
             due = self._node.now + self._node.failover_after - self._disks.stalled
             if why_not := obstacle(self._node):

@@ -67,6 +67,12 @@ def test_luns_are_kept_where_the_peer_has_not_proven_its_fencing(stalled, cluste
     assert "db2 has not shown that it can fence db1" in capsys.readouterr().out
 
 
+def test_luns_are_kept_where_the_peer_has_stalled_too_and_the_journal_says_so(stalled, node, capsys):
+    node.peer = Reach(LOST)
+    assert not stalled.gives_up()
+    assert "db2 has not shown that it had them the whole time" in capsys.readouterr().out
+
+
 def test_luns_are_kept_without_the_vote_of_the_quorum_device(stalled, monkeypatch):
     monkeypatch.setattr(heartbeat, "missing_vote", lambda _: finding("quorum-device", "it does not vote", ""))
     assert not stalled.gives_up()
