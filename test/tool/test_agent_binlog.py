@@ -15,6 +15,8 @@ from chroots import EACH_SERVER
 from database_agent import Database
 from database_chroot import Node, small, wait_for_end
 
+from hadb_core.database import db_binlog
+
 WRITERS = 8
 OFF, RENAMED = {"skip-log-bin": True}, {"log_bin": "other"}
 
@@ -65,6 +67,9 @@ def test_a_change_of_the_binlog_waits_for_a_clean_stop(logged, settings, wanted)
     node.configure(small(node.flavour, **settings))
     for _ in range(2):
         assert binlog_after_recovery(logged, crash_while_writing(logged)) == "binlog"
+    if settings == OFF:
+        expiry = "binlog_expire_logs_seconds"
+        assert int(node.sql(f"SELECT @@{expiry}")) == db_binlog.SETTINGS[expiry]
     assert "log_bin" in node.call("dbinstance.pending", flavour=node.flavour)
     assert not (node.work / "dbmnt/mysql/.hadb-unlogged").exists()
     assert logged.does("stop") == SUCCESS
