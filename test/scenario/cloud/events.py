@@ -11,6 +11,7 @@ from scenario import results
 from scenario.client import pulse
 from scenario.cloud import page, users
 from scenario.faults.faults import PIDS
+from scenario.figures import KEPT
 from scenario.scenario import FAILOVER
 from scenario.stage import clean_up, wait_whole
 from scenario.wait import until
@@ -29,9 +30,9 @@ def keep(event, clients, pauses, **counts):
     file = results.BUILD / "cloud.json"
     row = {"event": event, "clients": clients, "pauses": [round(one, 1) for one in pauses], **counts}
     print(row)
-    files.replace(
-        file, json.dumps(json.loads(files.read(file) or "{}") | {f"{event}, {clients}": row}, indent=1) + "\n"
-    )
+    # The rows of MySQL come from another site's run, and must outlast this one.
+    known = json.loads(files.read(file) or files.text(KEPT / file.name))
+    files.replace(file, json.dumps(known | {f"{event}, {clients}": row}, indent=1) + "\n")
 
 
 def ready(lab):
