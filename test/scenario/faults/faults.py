@@ -101,9 +101,9 @@ def cut_each_cable(stage: Stage) -> None:
     lab, ring = stage.lab, "corosync-quorumtool -s | grep 'Ring ID'"
     before = lab.ask(stage.active, ring).stdout
     for cable in ("hb1", "hb2") * 6:
-        for verb in ("cut", "heal"):
-            lab.verb(verb, cable)
-            stage.watch(2 * lab.corosync["token"] / 1000)
+        lab.verb("cut", cable)
+        stage.watch(CALM)
+        lab.verb("heal", cable)
         assert lab.ask(stage.active, ring).stdout == before, f"the loss of {cable} cost the token"
 
 
