@@ -20,7 +20,7 @@ from scenario.scenario import FAILOVER
 from scenario.stage import WHOLE_SECONDS, Stage
 from scenario.wait import until
 
-# docs/howto/upgrade.md
+# 1.1.0 has another default, and refuses to change it under a running Corosync (docs/howto/upgrade.md).
 _FOR_A_ROLLBACK = {"hadb:heartbeat:bond:arp_interval": 100}
 
 
