@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from scenario.chaos.chaos_rules import LASTS, MOVES, PASSIVE, SLOWS, STAYS, Fault, Harm
 from scenario.faults.faults import SEEN_SECONDS
 from scenario.formula import pillars, released
-from scenario.formula.salt_result import failed, minions
+from scenario.formula.salt_result import changed, failed, minions
 from scenario.lab import ORCHESTRATION_SECONDS, document
 from scenario.scenario import FAILOVER
 from scenario.stage import WHOLE_SECONDS, Stage
@@ -75,7 +75,8 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
     with TemporaryDirectory() as folder:
         before = released.unpack(Path(folder), released.COMMITS[-1])
         with released.in_place(before), pillars.saying(stage.lab, _FOR_A_ROLLBACK):
-            stage.lab.apply()
+            _roll_back(stage)
+        _sync_modules(stage)
         with _apply(stage, node):
             yield
     # A node that was away has the release before.
@@ -85,9 +86,26 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
         WHOLE_SECONDS,
         "a node has not joined again",
     )
+    until(lambda: _sync_modules(stage) == set(stage.lab.nodes), WHOLE_SECONDS, "a minion does not answer")
     # `salt` gives up on a minion that is busy with a takeover, whose run goes on.
     for node, states in minions(document(stage.lab.apply("queue=True"))).items():
         assert not failed(states), f"{node}: {failed(states)}"
+
+
+def _roll_back(stage: Stage) -> None:
+    """Apply the master's formula to the nodes that the other fault has left."""
+    synced = _sync_modules(stage)
+    results = document(stage.lab.apply("queue=True"))
+    # For a silent minion, `salt` prints a text.
+    answers = {node: result for node, result in results.items() if node in synced and not isinstance(result, str)}
+    for node, states in answers.items():
+        assert isinstance(states, dict) and changed(states), f"{node} did not get the release before: {states}"
+
+
+def _sync_modules(stage: Stage) -> set[str]:
+    """Return the nodes that got the master's modules. With another release's, a node refuses every state."""
+    done = stage.lab.verb("salt", "--out=json", "--static", "db*", "saltutil.sync_all", check=False)
+    return {node for node, synced in document(done).items() if isinstance(synced, dict)}
 
 
 def _joined(stage: Stage, node: str) -> bool:
