@@ -22,6 +22,7 @@ from scenario.wait import until
 
 # 1.1.0 has another default, and refuses to change it under a running Corosync (docs/howto/upgrade.md).
 _FOR_A_ROLLBACK = {"hadb:heartbeat:bond:arp_interval": 100}
+_ROLLBACK_SECONDS = 240
 
 
 def _meanwhile(*words: str) -> Harm:
@@ -95,16 +96,23 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
 def _roll_back(stage: Stage) -> None:
     """Apply the master's formula to the nodes that the other fault has left."""
     synced = _sync_modules(stage)
-    results = document(stage.lab.apply("queue=True"))
-    # For a silent minion, `salt` prints a text.
-    answers = {node: result for node, result in results.items() if node in synced and not isinstance(result, str)}
+    if not synced:
+        return
+    # `salt` must not give up on a busy minion: the rest of its run would get today's files.
+    done = stage.lab.apply("queue=True", f"--timeout={_ROLLBACK_SECONDS}", "--list", target=",".join(synced))
+    # For a node that is lost meanwhile, `salt` prints a text or nothing.
+    answers = {node: result for node, result in document(done).items() if not isinstance(result, str)}
     for node, states in answers.items():
-        assert isinstance(states, dict) and changed(states), f"{node} did not get the release before: {states}"
+        assert isinstance(states, dict) and changed(states), (
+            f"{node} did not get the release before: {states}"
+        )
 
 
 def _sync_modules(stage: Stage) -> set[str]:
     """Return the nodes that got the master's modules. With another release's, a node refuses every state."""
-    done = stage.lab.verb("salt", "--out=json", "--static", "db*", "saltutil.sync_all", check=False)
+    done = stage.lab.verb(
+        "salt", "--out=json", "--static", "-t", "60", "db*", "saltutil.sync_all", check=False
+    )
     return {node for node, synced in document(done).items() if isinstance(synced, dict)}
 
 
