@@ -22,7 +22,8 @@ from scenario.wait import until
 
 # 1.1.0 has another default, and refuses to change it under a running Corosync (docs/howto/upgrade.md).
 _FOR_A_ROLLBACK = {"hadb:heartbeat:bond:arp_interval": 100}
-_ROLLBACK_SECONDS = 240
+# `salt` gives up on a busy minion, whose run goes on. A change of release keeps it busy for over a minute.
+_PATIENTLY = ("queue=True", "--timeout=240")
 
 
 def _meanwhile(*words: str) -> Harm:
@@ -88,8 +89,7 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
         "a node has not joined again",
     )
     until(lambda: _sync_modules(stage) == set(stage.lab.nodes), WHOLE_SECONDS, "a minion does not answer")
-    # `salt` gives up on a minion that is busy with a takeover, whose run goes on.
-    for node, states in minions(document(stage.lab.apply("queue=True"))).items():
+    for node, states in minions(document(stage.lab.apply(*_PATIENTLY))).items():
         assert not failed(states), f"{node}: {failed(states)}"
 
 
@@ -98,8 +98,7 @@ def _roll_back(stage: Stage) -> None:
     synced = _sync_modules(stage)
     if not synced:
         return
-    # `salt` must not give up on a busy minion: the rest of its run would get today's files.
-    done = stage.lab.apply("queue=True", f"--timeout={_ROLLBACK_SECONDS}", "--list", target=",".join(synced))
+    done = stage.lab.apply(*_PATIENTLY, "--list", target=",".join(synced))
     # For a node that is lost meanwhile, `salt` prints a text or nothing.
     answers = {node: result for node, result in document(done).items() if not isinstance(result, str)}
     for node, states in answers.items():
