@@ -37,9 +37,17 @@ class Lab:
         self.log: list[dict[str, Any]] = []
         self.processes: list[SimpleNamespace] = []
         self.joined = False
+        self.modules = "today"
 
-    def verb(self, *words: str, **_how: object) -> None:
+    def verb(self, *words: str, **_how: object) -> SimpleNamespace:
         self.done.append(" ".join(words))
+        if "saltutil.sync_all" in words:
+            self.modules = os.environ.get("HADB_LAB_FORMULA", "today")
+        else:
+            self._change(words)
+        return SimpleNamespace(stdout=json.dumps({node: {} for node in self.nodes}))
+
+    def _change(self, words: tuple[str, ...]) -> None:
         if "hadb.maintain" in words:
             (self.wrong.discard if words[-1] == "done=True" else self.wrong.add)(f"standby of {words[2]}")
             return
@@ -72,9 +80,11 @@ class Lab:
             self.wrong.discard(f"busy {node}")
         return SimpleNamespace(stdout="")
 
-    def apply(self, *_words: str) -> SimpleNamespace:
-        self.done.append(f"applied {os.environ.get('HADB_LAB_FORMULA', 'today')}")
-        return SimpleNamespace(stdout=json.dumps({node: {"a_|-b_|-c_|-d": {"result": True}} for node in self.nodes}))
+    def apply(self, *_words: str, **_how: object) -> SimpleNamespace:
+        formula = os.environ.get("HADB_LAB_FORMULA", "today")
+        self.done.append(f"applied {formula}")
+        state = {"result": True, "changes": {"new": formula}} if formula == self.modules else {"result": False}
+        return SimpleNamespace(stdout=json.dumps({node: {"a_|-b_|-c_|-d": state} for node in self.nodes}))
 
     def background(self, *words: str, log: Path) -> SimpleNamespace:
         self.done.append(" ".join(words))
@@ -157,6 +167,13 @@ def test_verb_that_ends_in_a_traceback_is_a_fault(tmp_path: Path) -> None:
     found = Stage(tmp_path)
     with pytest.raises(AssertionError, match="salt-run hadb.status"), BY_NAME["status asked for"].harm(found, ""):
         found.lab.processes[0].log.write_text("Traceback (most recent call last):\n", encoding="utf-8")
+
+
+def test_rollback_that_the_nodes_refuse_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    found = Stage()
+    monkeypatch.setattr(chaos_work, "_sync_modules", lambda _stage: set(found.lab.nodes))
+    with pytest.raises(AssertionError, match="did not get the release"), BY_NAME["formula upgraded"].harm(found, ""):
+        pass
 
 
 def test_preference_that_a_switchover_leaves_is_a_fault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
