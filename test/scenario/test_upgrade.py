@@ -124,7 +124,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "error" not in online, online
-    assert "innodb_io_capacity" in online["online"], online
+    assert ("innodb_io_capacity" in online["online"]) == (release.name in released.BEFORE_1_2), online
     if before_1_0:
         assert "innodb_buffer_pool_dump_pct" in online["online"], online
     update_concurrently(stage)

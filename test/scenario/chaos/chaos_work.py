@@ -13,15 +13,13 @@ from tempfile import TemporaryDirectory
 
 from scenario.chaos.chaos_rules import LASTS, MOVES, PASSIVE, SLOWS, STAYS, Fault, Harm
 from scenario.faults.faults import SEEN_SECONDS
-from scenario.formula import pillars, released
+from scenario.formula import released
 from scenario.formula.salt_result import changed, failed, minions
 from scenario.lab import ORCHESTRATION_SECONDS, document
 from scenario.scenario import FAILOVER
 from scenario.stage import WHOLE_SECONDS, Stage
 from scenario.wait import until
 
-# 1.1.0 has another default, and refuses to change it under a running Corosync (docs/howto/upgrade.md).
-_FOR_A_ROLLBACK = {"hadb:heartbeat:bond:arp_interval": 100}
 # `salt` gives up on a busy minion, whose run goes on. A change of release keeps it busy for over a minute.
 _PATIENTLY = ("queue=True", "--timeout=240")
 
@@ -76,7 +74,7 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
     """Bring the release before to both nodes, and today's formula meanwhile."""
     with TemporaryDirectory() as folder:
         before = released.unpack(Path(folder), released.COMMITS[-1])
-        with released.in_place(before), pillars.saying(stage.lab, _FOR_A_ROLLBACK):
+        with released.in_place(before):
             _roll_back(stage)
         _sync_modules(stage)
         with _apply(stage, node):

@@ -16,7 +16,8 @@ from scenario.lab import CHECKOUT
 
 BEFORE_1_0 = ("90c44c6", "1c51678")
 BEFORE_1_1 = (*BEFORE_1_0, "0859e13")
-COMMITS = (*BEFORE_1_1, "aa3cc832")  # the last one is 1.1.0
+BEFORE_1_2 = (*BEFORE_1_1, "aa3cc832")
+COMMITS = (*BEFORE_1_2, "93bbbd37")  # the last one is 1.2.0
 # The lab's front end pushes the formula of this folder instead of its own.
 _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_*")

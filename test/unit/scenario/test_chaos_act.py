@@ -17,7 +17,7 @@ from scenario.chaos.chaos_faults import FAULTS
 from scenario.chaos.chaos_plan import Step
 from scenario.chaos.chaos_rules import BACK, Fault, Moment, Pair
 from scenario.faults.faults import SCENARIOS
-from scenario.formula import pillars, released
+from scenario.formula import released
 from scenario.verdict.sample import Sample
 from scenario.verdict.status import Member, Status
 from scenario.wait import TooLateError
@@ -145,7 +145,6 @@ BY_NAME = {fault.name: fault for fault in FAULTS}
 @pytest.fixture(autouse=True)
 def _release(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(released, "unpack", lambda _folder, _commit: Path("/release"))
-    monkeypatch.setattr(pillars, "send", lambda _lab, _more: None)
 
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.name.replace(" ", "-"))
