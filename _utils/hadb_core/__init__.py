@@ -7,7 +7,7 @@ share that acts, ``checks`` looks at a node, ``status`` asks the cluster, ``back
 """
 
 # The one place for it. After a change `make docs` writes it into FORMULA and hadb/release.jinja.
-VERSION = "1.2.1.dev0"
+VERSION = "1.3.0.dev0"
 # What the resource agents remember between two actions; agent.sh has the same path.
 AGENT_STATE = "/run/hadb/agents"
 # How each file begins that hadb writes in the place of a package's.
