@@ -52,6 +52,8 @@ _PACKAGES = (
     "pacemaker", "pacemaker-cli-utils", "crmsh", "resource-agents", "ipmitool", "lvm2", "multipath-tools", "parted", "e2fsprogs",
     "iproute2", "procps", "python3", "apparmor", "systemd", "openssl", "corosync-qdevice", "corosync-qnetd", "xfsprogs",
     "restic", "openssh-client", "openssh-sftp-server",
+    # For the test of a year.
+    "libfaketime",
     # For ocf-tester.
     "libxml2-utils",
 )  # fmt: skip
