@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shutil
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -17,6 +20,7 @@ from hadb_core.backup import records
 PASSWORD = "what encrypts it, ünd more"
 SERVICE = ("python3", "-B", "-m", "hadb_core.backup.offsite")
 REPOSITORY = "sftp:backup@vault:/run/vault"
+RELEASE_1_1, RELEASE_1_2 = "aa3cc832", "93bbbd37"
 
 
 def connect(site, password=PASSWORD, **more):
@@ -52,9 +56,75 @@ def by_timer(site):
 
 def rebuild(site, sites, password=PASSWORD, **how):
     blank = sites(site.suite, **how)
-    shutil.copytree(site.work / "run/vault", blank.work / "run/vault")
+    # The snapshots first, because a copy that is under way writes them last.
+    for part in ("snapshots", "index", ""):
+        ignored = shutil.ignore_patterns("snapshots", "index", "locks", "*-restic-temp-*")
+        shutil.copytree(
+            site.work / "run/vault" / part,
+            blank.work / "run/vault" / part,
+            ignore=ignored,
+            dirs_exist_ok=True,
+        )
     connect(blank, password)
     return blank
+
+
+def rows_after_total_loss(site, sites, release=""):
+    blank = rebuild(site, sites)
+    if release:
+        blank.use_release(release)
+    blank.call("dbbackup.fetch")
+    blank.restore("now")
+    return blank.rows()
+
+
+def snapshots(site):
+    """Return them as restic lists them, the oldest first."""
+    return json.loads(restic(site, "snapshots", "--json", "--no-lock"))
+
+
+def add_noise(site, table="noise"):
+    """Add 300 KiB that restic can neither compress nor deduplicate."""
+    site.query(
+        f"CREATE TABLE shop.{table} SELECT SHA2(CONCAT('{table}', seq), 512) AS text FROM shop.seq_1_to_5000"
+    )
+
+
+def count_starts(site):
+    """Return the file that gets restic's command at each start."""
+    site.program(
+        "ssh",
+        "tr '\\0' '\\n' </proc/$PPID/cmdline | grep -v ^- | sed -n 2p >>/run/starts; exec /usr/lib/sftp-server",
+    )
+    return site.work / "run/starts"
+
+
+@contextlib.contextmanager
+def stalled(site, word, after=0):
+    """Run the timer's job; the first restic with a word in its command line stalls after so many bytes, for a block."""
+    slow, hangs = site.work / "run/slow", site.work / "run/hangs"
+    gate = f"stdbuf -o0 head -c {after}; touch /run/hangs; while [ -e /run/slow ]; do sleep 0.05; done; cat"
+    site.program(
+        "ssh",
+        f"[ ! -e /run/hangs ] && grep -qaz -e '{word}' /proc/$PPID/cmdline || exec /usr/lib/sftp-server\n"
+        f"exec 2>/dev/null; {{ {gate}; }} | /usr/lib/sftp-server",
+    )
+    slow.touch()
+    with ThreadPoolExecutor() as pool:
+        job = pool.submit(by_timer, site)
+        try:
+            until(hangs.exists, PATIENCE, f"no restic runs with {word}", 0.05)
+            yield job
+        finally:
+            slow.unlink()
+
+
+def commit_and_wait_for_copy(site, row):
+    site.insert(row)
+    site.archive()
+    archived = time.time()
+    (path,) = site.share.glob("offsite-*.json")
+    until(lambda: records.read(path)["copied"] > archived, PATIENCE, "the binlog does not leave", 0.1)
 
 
 @mariadb
@@ -164,7 +234,7 @@ def test_a_data_file_that_vanishes_is_a_finding_until_the_runbook_is_followed(si
     older = site.backup()
     site.call("dbbackup.offsite")
     packs = set((site.work / "run/vault").glob("data/*/*"))
-    site.query("CREATE TABLE shop.noise SELECT SHA2(seq, 512) AS text FROM shop.seq_1_to_5000")
+    add_noise(site)
     newer = site.backup()
     site.call("dbbackup.offsite")
     max(set((site.work / "run/vault").glob("data/*/*")) - packs, key=os.path.getsize).unlink()
@@ -216,8 +286,9 @@ def test_a_fetch_brings_the_newest_backup_first_and_goes_on_where_it_stopped(sit
 
 
 @pytest.mark.faults
-def test_the_repository_of_release_1_1_is_fetched_and_continued(site, sites):
-    site.use_release("aa3cc832")
+@pytest.mark.parametrize("release", [RELEASE_1_1, RELEASE_1_2])
+def test_the_repository_of_a_release_is_fetched_and_continued(site, sites, release):
+    site.use_release(release)
     connect(site)
     site.backup()
     site.insert(3)
@@ -228,7 +299,13 @@ def test_the_repository_of_release_1_1_is_fetched_and_continued(site, sites):
     blank.restore("now")
     assert blank.rows() == [1, 2, 3]
     site.upgrade()
-    assert not connect(site)["changes"] and site.call("dbbackup.offsite")["saved"]
+    assert not connect(site)["changes"]
+    site.set_backups(offsite_every=1)
+    with stalled(site, site.backup()) as job:
+        commit_and_wait_for_copy(site, 4)
+    assert job.result().stderr == ""
+    site.use_release(release)
+    assert site.call("dbbackup.offsite")["saved"]
 
 
 def test_no_repository_is_made_where_a_port_is_taken_for_a_directory(site):
@@ -236,3 +313,161 @@ def test_no_repository_is_made_where_a_port_is_taken_for_a_directory(site):
     site.backup()
     with pytest.raises(Failed, match="write `repository: sftp://backup@vault:2222//run/vault`"):
         site.call("dbbackup.offsite")
+
+
+def copied_once(site, every=900, **more):
+    """Return the name of a backup that the repository has, with its binlogs."""
+    connect(site, **more)
+    name = site.backup()
+    site.archive()
+    site.call("dbbackup.offsite")
+    site.set_backups(offsite_every=every)
+    return name
+
+
+def next_binlog(site):
+    site.query("FLUSH BINARY LOGS")
+    site.archive()
+
+
+@mariadb
+def test_binlogs_leave_during_a_long_upload(site, sites):
+    older = copied_once(site, every=1)
+    add_noise(site)
+    newer = site.backup()
+    with stalled(site, newer, after=100_000) as job:
+        commit_and_wait_for_copy(site, 3)
+        commit_and_wait_for_copy(site, 4)
+        assert rows_after_total_loss(site, sites, RELEASE_1_2) == [1, 2, 3, 4]
+    assert job.result().stderr == ""
+    assert rebuild(site, sites).call("dbbackup.fetch")["backups"] == [older, newer]
+
+
+@mariadb
+def test_the_snapshot_after_an_upload_does_not_read_the_backup_again(site):
+    copied_once(site, every=1)
+    newer = site.backup()
+    with stalled(site, newer):
+        commit_and_wait_for_copy(site, 3)
+    upload, closing = [one for one in snapshots(site) if newer in str(one["excludes"])][:2]
+    assert closing["parent"] == upload["id"]
+
+
+@mariadb
+def test_binlogs_leave_during_a_long_check(site, sites):
+    copied_once(site, every=1)
+    next_day(site)
+    with stalled(site, "^check$") as job:
+        commit_and_wait_for_copy(site, 3)
+        assert rows_after_total_loss(site, sites) == [1, 2, 3]
+    assert job.result().stderr == ""
+
+
+@mariadb
+def test_binlogs_leave_between_the_rounds_of_a_prune(site):
+    copied_once(site)
+    # Packs of which a half is unused once the first of two snapshots is forgotten.
+    for pack in range(3):
+        (folder := site.work / f"run/other{pack}").mkdir()
+        for name in ("stays", "goes"):
+            (folder / name).write_bytes(os.urandom(1 << 20))
+        for excluded in ("nothing", "goes"):
+            restic(site, "backup", "--host=other", f"--exclude={excluded}", f"/run/other{pack}")
+    restic(site, "forget", "--host=other", "--keep-last=1")
+    next_day(site)
+    starts = count_starts(site)
+    small = (
+        "from hadb_core.backup import offsite, sending, upkeep\n"
+        "upkeep._ROUND, sending._LONG = 5 << 19, 0.01; offsite.main()"
+    )
+    site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-Bc", small])
+    assert "prune backup prune backup prune" in " ".join(starts.read_text().split())
+
+
+@mariadb
+def test_binlogs_whose_backup_has_not_left_hide_no_snapshot(site, sites):
+    copied_once(site, every=1)
+    next_binlog(site)
+    site.insert(3)
+    with stalled(site, site.backup(keep=1)) as job:
+        site.archive()
+        assert rows_after_total_loss(site, sites) == [1, 2]
+        assert len(snapshots(site)) == 1
+    assert job.result().stderr == ""
+    assert rows_after_total_loss(site, sites) == [1, 2, 3]
+
+
+@mariadb
+@pytest.mark.parametrize("append_only", [False, True])
+def test_a_copy_that_overlaps_retention_is_finished(site, sites, append_only):
+    oldest = copied_once(site, append_only=append_only)
+    first_binlog = site.share / site.timeline() / site.log()
+    next_binlog(site)
+    with stalled(site, older := site.backup()) as job:
+        site.insert(3)
+        newer = site.backup(keep=2)
+        site.archive()
+        assert not (site.share / oldest).exists()
+        first_binlog.unlink(missing_ok=True)
+    assert job.result().stderr == ""
+    blank = rebuild(site, sites)
+    assert blank.call("dbbackup.fetch")["backups"] == [older, newer]
+    blank.restore("now")
+    assert blank.rows() == [1, 2, 3]
+
+
+@mariadb
+def test_a_directory_that_is_emptied_during_an_upload_leaves_no_snapshot(site, sites):
+    copied_once(site, append_only=True)
+    site.stop_archiver()
+    with stalled(site, site.backup()) as job:
+        for folder in filter(Path.is_dir, list(site.share.iterdir())):
+            shutil.rmtree(folder)
+    assert "no backup of this database" in job.result().stderr
+    assert rows_after_total_loss(site, sites) == [1, 2]
+
+
+@mariadb
+def test_the_last_snapshot_before_the_directory_was_emptied_is_kept(site):
+    copied_once(site)
+    (before,) = snapshots(site)
+    site.stop_archiver()
+    shutil.rmtree(site.share)
+    with pytest.raises(Failed, match="no backup of this database"):
+        site.call("dbbackup.offsite")
+    site.backup()
+    site.archive()
+    done = site.call("dbbackup.offsite")
+    assert list(done["snapshots"]) == [before["short_id"], done["saved"]]
+
+
+@mariadb
+@pytest.mark.parametrize("lost", ["log-*/*1", "log-*", "2*/ibdata1"])
+def test_a_directory_that_has_lost_files_is_not_copied_until_the_next_backup(site, lost):
+    copied_once(site)
+    next_binlog(site)
+    site.stop_archiver()
+    before = snapshots(site)
+    site.run(["sh", "-c", f"rm -r {PLACE}/{lost}"])
+    with pytest.raises(Failed, match="the backup directory lacks.*hadb.backup"):
+        site.call("dbbackup.offsite")
+    assert snapshots(site) == before
+    site.backup()
+    site.archive()
+    assert site.call("dbbackup.offsite")["saved"]
+
+
+@mariadb
+def test_an_ordinary_copy_starts_restic_twice(site):
+    copied_once(site)
+    site.backup()
+    starts = count_starts(site)
+    assert [by_timer(site).stderr for _ in range(2)] == ["", ""]
+    assert starts.read_text().split() == ["snapshots", "backup"] * 2
+
+
+@mariadb
+def test_the_timer_initialises_another_repository(site):
+    copied_once(site)
+    shutil.rmtree(site.work / "run/vault")
+    assert by_timer(site).stderr == "" and len(snapshots(site)) == 1

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hadb_core import files
-from hadb_core.backup import binlog, manifest, offsite, progress, room, share, timelines
+from hadb_core.backup import binlog, contents, manifest, progress, room, share, timelines
 from hadb_core.backup.restic import Repository, Snapshot
 from hadb_core.errors import HadbError, Refused, reason
 from hadb_core.process import directly, run
@@ -88,7 +88,7 @@ class Fetch:
         return sorted(fetched)
 
     def _bring_records(self) -> None:
-        records = [path for path in self._sizes if path.match(f"{offsite.RECORDS}*/timeline-*.json")]
+        records = [path for path in self._sizes if path.match(f"{contents.RECORDS}*/timeline-*.json")]
         with files.scratch(self._draft):
             self._restore(records)
             for path in records:

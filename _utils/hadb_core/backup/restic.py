@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from hadb_core import files, restic_url
-from hadb_core.backup import room
+from hadb_core.backup import room, timelines
 from hadb_core.errors import CommandFailed, HadbError, NotReady
-from hadb_core.process import Result, run
+from hadb_core.process import Result, RunAll, run
 
 PATH = "/etc/hadb/offsite.json"
 TAG, VOLUME = "hadb", "volume="
@@ -27,6 +27,7 @@ _STACK_FRAME = re.compile(r"^.*\n\t\S+\.(go|s):\d+.*$|^goroutine .*", re.MULTILI
 _SSH = "ssh -o BatchMode=yes -o ConnectTimeout=30 -o ServerAliveInterval=30"
 # restic says this of a repository that it cannot reach too; `init` has the reason.
 _NO_REPOSITORY = "Is there a repository at the following location?"
+_LOCKED = "already locked"
 
 
 class Remote(NamedTuple):
@@ -42,11 +43,29 @@ class Remote(NamedTuple):
 
 
 class Snapshot(NamedTuple):
-    """One state of a backup directory in the repository; ``volume`` is whose it is."""
+    """One state of a backup directory in the repository; ``volume`` is whose it is, ``entries`` what it took there."""
 
     id: str
     time: float
     volume: str
+    entries: frozenset[str] = frozenset()
+
+    @property
+    def backups(self) -> frozenset[str]:
+        """The names of its backups."""
+        return frozenset(filter(timelines.STAMP.fullmatch, self.entries))
+
+
+class Vanished(room.Full):
+    """restic was stopped, because a file that its snapshot needs was removed."""
+
+
+class _Source(room.Disk):
+    """A file that restic reads. ``room.guarded`` watches it as it does a disk, and stops restic without it."""
+
+    def require(self, *_: object, **__: object) -> None:
+        if not self.path.exists():
+            raise Vanished(f"{self.path} was removed while it was copied", "`salt-run hadb.offsite`")
 
 
 class Repository:
@@ -68,12 +87,31 @@ class Repository:
         within: Path = Path("/"),
         answers: Collection[int] = (0,),
         filling: Sequence[room.Disk] = (),
+        reading: Sequence[Path] = (),
     ) -> Result:
-        """Run one of restic's commands in a directory, while its cache and the disks that it is filling have room."""
+        """Run one of restic's commands in a directory.
+
+        It is stopped when its cache or a disk that it is ``filling`` has no room, and with :class:`Vanished` when a
+        file that it is ``reading`` is removed.
+        """
+        run_all = room.guarded(room.Disk(CACHE), *filling, *map(_Source, reading))
+        try:
+            return self._run(run_all, words, within, answers)
+        except HadbError as error:
+            if _LOCKED not in str(error):
+                raise
+        self.unlock()
+        return self._run(run_all, words, within, answers)
+
+    def unlock(self) -> None:
+        """Remove the locks of processes that have ended. If that fails and a lock matters, the next command says so."""
+        with contextlib.suppress(HadbError):
+            self._run(room.guarded(room.Disk(CACHE)), ["unlock"], Path("/"), (0,))
+
+    def _run(self, run_all: RunAll, words: Sequence[str], within: Path, answers: Collection[int]) -> Result:
         argv = ["env", f"--chdir={within}", "restic", *self._options, *words]
         given = (self.remote.password, *self.remote.environment.values())
         secrets = [one for one in given if len(one) >= _SHORTEST_SECRET]
-        run_all = room.guarded(room.Disk(CACHE), *filling)
         try:
             return run(run_all, argv, answers=answers, env=self.remote.environment, hide=secrets)
         except CommandFailed as error:
@@ -87,8 +125,18 @@ class Repository:
         """Return the options that mark, or select, the snapshots of one volume of the cluster."""
         return f"--host={self.cluster}", f"--tag={TAG},{VOLUME}{filesystem}"
 
-    def create(self) -> None:
-        """Initialise it unless it is there, and see that it opens."""
+    def create(self, *, is_expected: bool) -> list[Snapshot]:
+        """Initialise it unless it is there, and return :meth:`snapshots`.
+
+        is_expected
+            The last copy has found it, which saves a start of restic.
+        """
+        if is_expected:
+            try:
+                return self.snapshots()
+            except HadbError as error:
+                if _NO_REPOSITORY not in str(error):
+                    raise
         why_not = restic_url.fault(self.remote.repository)
         # Before any look: restic 0.18 asks for a missing bucket for 15 minutes. It never initialises twice.
         if not why_not:
@@ -97,7 +145,7 @@ class Repository:
             except HadbError as error:
                 why_not = str(error)
         try:
-            self.snapshots()
+            return self.snapshots()
         except HadbError as error:
             if why_not and _NO_REPOSITORY in str(error):
                 raise HadbError(why_not) from None
@@ -107,7 +155,12 @@ class Repository:
         """Return the cluster's snapshots, the oldest first."""
         listed = self.run("snapshots", "--json", "--no-lock", f"--host={self.cluster}", f"--tag={TAG}").out
         found = (
-            Snapshot(one["short_id"], _moment(one["time"]), tag.removeprefix(VOLUME))
+            Snapshot(
+                one["short_id"],
+                _moment(one["time"]),
+                tag.removeprefix(VOLUME),
+                _entries(one.get("excludes") or ()),
+            )
             for one in json.loads(listed) or ()
             for tag in one["tags"]
             if tag.startswith(VOLUME)
@@ -134,6 +187,17 @@ def opened(cluster: str) -> Iterator[Repository]:
     files.make_directory(Path(_SECRETS))
     with tempfile.TemporaryDirectory(prefix="restic-", dir=_SECRETS) as secrets:
         yield Repository(Remote(**json.loads(settings)), cluster, Path(secrets))
+
+
+def only(directory: Path, entries: Collection[str]) -> list[str]:
+    """Return the options with which ``restic backup`` takes only these entries of a directory."""
+    place = directory.resolve()
+    return [f"--exclude={place}/*", *(f"--exclude=!{place}/{name}" for name in sorted(entries))]
+
+
+def _entries(excludes: Sequence[str]) -> frozenset[str]:
+    """Return what :func:`only` was given. A snapshot records its patterns, so this costs no ``restic ls``."""
+    return frozenset(Path(pattern).name for pattern in excludes if pattern.startswith("!"))
 
 
 def said(errors: str) -> str:

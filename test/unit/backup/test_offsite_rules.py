@@ -1,12 +1,13 @@
 """How repository URLs are read, and when check and prune run."""
 
+import contextlib
 import re
 from types import SimpleNamespace
 
 import pytest
 
 from hadb_core import restic_url
-from hadb_core.backup import restic, upkeep
+from hadb_core.backup import restic, timelines, upkeep
 from hadb_core.backup.health import Chore, Offsite, of_chores
 from hadb_core.errors import HadbError
 from hadb_core.pillar import validate
@@ -71,18 +72,23 @@ class Repository:
     def __init__(self):
         self.remote, self.fails, self.ran = SimpleNamespace(append_only=False, keep_days=30), "", []
 
-    def of_volume(self, _):
-        return ()
+    sending_binlogs = sending_binlogs_afterwards = contextlib.nullcontext
+
+    def unlock(self):
+        pass
+
+    def snapshots(self):
+        return [restic.Snapshot(name, 0, "volume") for name in ("earlier", "later")]
 
     def run(self, *words):
-        self.ran.append(words[-1].removeprefix("--read-data-subset="))
+        self.ran.append(words[-1].removeprefix("--read-data-subset=") if words[0] == "check" else words[0])
         if words[0] == self.fails:
             raise HadbError("denied")
         return Result(0, "", "")
 
     def states(self, state, now):
         self.ran.clear()
-        return [state, *upkeep.states(self, "volume", state, now, by_hand=False)]
+        return [state, *upkeep.states(self, "volume", state, now, by_hand=False, sender=self)]
 
 
 @pytest.fixture
@@ -102,10 +108,27 @@ def test_a_failure_stands_until_the_same_work_passes(repository, chore, retried)
     state = repository.states(state, DAY + 7 * HOUR)[-1]
     assert retried in repository.ran and not of_chores(state)
     repository.states(state, 2 * DAY)
-    assert repository.ran == ["2/30", "--keep-daily=31", "prune"]
+    assert repository.ran == ["2/30", "forget", "prune"]
 
 
 def test_a_prune_that_is_killed_twice_is_a_finding(repository):
     once = repository.states(Offsite(check=Chore(DAY)), DAY)[1]
     twice = repository.states(once, DAY)[1]
     assert not of_chores(once) and "interrupted" in of_chores(twice).found
+
+
+@pytest.mark.parametrize(
+    ("history", "gone"),
+    [
+        pytest.param("1:a 2:ab 2:ab 5:bc 5:bc", [0, 1, 3], id="the last of each day that has any"),
+        pytest.param("1:a 2:a 2:ab 2:a 2:ab", [1, 2, 3], id="an upload with a quick one beside it"),
+        pytest.param("1:a 2:ab 2:ab 2:c 2:c", [1, 3], id="the last before the directory was emptied"),
+        pytest.param("1:ab 1:c 2:c 3:c", [0, 1], id="which expires with its day"),
+    ],
+)
+def test_which_snapshots_expire(history, gone):
+    snapshots = []
+    for index, (day, backups) in enumerate(one.split(":") for one in history.split()):
+        names = frozenset(timelines.stamp(ord(letter)) for letter in backups)
+        snapshots.append(restic.Snapshot(str(index), int(day) * DAY + 12 * HOUR + index, "volume", names))
+    assert sorted(map(int, upkeep.expired(snapshots, keep_days=1))) == gone
