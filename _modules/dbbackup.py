@@ -78,7 +78,7 @@ def make(
     run_all = __salt__["cmd.run_all"]
     if test:
         size = making.size_of(instance.running(run_all, socket))
-        return {"would": f"back up at most {size >> 20} MiB to {directory}"}
+        return {"would": f"back up about {size >> 20} MiB to {directory}"}
     site = settings.read()._replace(directory=directory, keep=keep, config=config, socket=socket)
     return job.back_up(run_all, site, teller(__salt__, progress))
 

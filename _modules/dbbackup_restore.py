@@ -76,7 +76,9 @@ def restore(
     The copy is made and tried while the database runs; the downtime is one stop and one start. Returns
     ``name`` and ``origin`` of the backup, ``through`` (the moment that the data is of, in seconds since 1970),
     ``latest`` (no commit is left out), ``incomplete`` (a setting has kept commits out of the binlog), ``warnings``,
-    ``downtime`` and ``old``, where the old data is.
+    ``downtime``, ``old``, where the old data is, and ``half_restored``: the databases that another restore was loading
+    at that moment. ``contents`` has for each database its ``tables`` and ``rows``, ``before`` and ``after``, and the
+    tables that are ``gone`` or ``emptied``.
 
     CLI Example:
 
@@ -118,7 +120,7 @@ def undo(
     dump: str = "",
     allow_damaged: bool = False,
 ) -> dict[str, Any]:
-    """Bring back the data that the last whole restore has put aside. Called again, it undoes that.
+    """Bring back the data that the last whole restore has put aside. Called again, it undoes that, or finishes it.
 
     directory, datadir, mount_point, socket, test
         As for :func:`restore`.
@@ -128,7 +130,8 @@ def undo(
     allow_damaged
         As for :func:`restore_database`.
 
-    Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime`` and ``warnings``.
+    Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime``, ``warnings``
+    and ``contents``.
 
     CLI Example:
 
@@ -146,6 +149,8 @@ def undo(
         share.Catalog(Path(directory)), settings.read(), instance.stopped(run_all, datadir), None
     )
     job = whole.Restore(run_all, able, server, able.site.config, teller(__salt__, False))
+    if job.is_undoing():
+        return {"name": datadir, **({} if test else job.finish_undo()), "warnings": job.warnings}
     before = job.put_aside()
     return {
         "name": str(before.volume.datadir),
@@ -179,7 +184,8 @@ def restore_database(
     allow_damaged
         Also where damaged tables keep that dump from being complete.
 
-    Returns what :func:`restore` does; ``old`` is that file, or ``""``.
+    Returns what :func:`restore` does; ``old`` is that file, or ``""``. With ``stops_early``, ``until=now`` has
+    ended before an unfinished restore of these databases.
 
     CLI Example:
 
@@ -206,7 +212,6 @@ def restore_database(
         there = backup.about.get("databases", databases)
         if not route.segments:
             single.refuse_absent(backup.name, databases, there)
-            single.refuse_half_loaded(backup, databases)
         warnings[:] = _consent({name: here[name] for name in databases if name in here}, replace, test)
         # The working copy goes where there is more room for it.
         copy = max(draft / "copy", Path(db_datadir.partial_of(server["datadir"])), key=files.room)
@@ -230,13 +235,16 @@ def restore_database(
             extracted = single.extract(run_all, source, databases, draft / "database.sql", disk)
 
     if test:
-        route, job = able.choose(str(name), goal, accept), replacement.Replacement(run_all, socket, databases)
+        route = able.choose(str(name), goal, accept, intact=databases)
+        job = replacement.Replacement(run_all, socket, databases)
         job.estimate(single.estimate(place / route.backup.name, databases))
-        return able.report(route, goal, warnings + job.warnings)
+        return able.report(route, goal, warnings + job.warnings, databases)
     with files.scratch(draft):
-        route, job = able.choose(str(name), goal, accept), replacement.Replacement(run_all, socket, databases)
+        route = able.choose(str(name), goal, accept, intact=databases)
+        job = replacement.Replacement(run_all, socket, databases)
         old = job.carry_out(extracted.dump, draft, allow_damaged, tell)
-    return {**able.report(route, goal, warnings + extracted.warnings + job.warnings), "old": old}
+    report = able.report(route, goal, warnings + extracted.warnings + job.warnings, databases)
+    return {**report, "old": old, "contents": job.contents}
 
 
 def _undo_databases(place: Path, name: str, socket: str, allow_damaged: bool, test: bool) -> dict[str, Any]:
@@ -256,7 +264,7 @@ def _undo_databases(place: Path, name: str, socket: str, allow_damaged: bool, te
             f"{', '.join(dump.databases)} is only partly back: {lacks}",
             "restore it from a backup" + (f", or {unfinished.undo_command(old)} undoes this" if old else ""),
         )
-    return {"name": str(dump.path), "old": old, "warnings": job.warnings}
+    return {"name": str(dump.path), "old": old, "warnings": job.warnings, "contents": job.contents}
 
 
 def _set_passwords(accounts: Sequence[str]) -> list[str]:

@@ -1,10 +1,11 @@
 """The operator's commands for backups: make one, list them, restore one, copy them."""
 
 import contextlib
+from collections.abc import Iterator
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup import recovery, replacement, side, single, timelines, trial
+from hadb_core.backup import census, recovery, replacement, side, single, timelines, trial
 from hadb_core.database import db_content
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
@@ -18,6 +19,11 @@ def __virtual__() -> str:
 
 
 _told = hadb_salt.told(lambda: __context__)
+_HALF = "`salt-run hadb.status` says if a database is left half restored. The same command finishes it"
+_INTACT = (
+    "the data is intact, either old or restored. The same command finishes it; "
+    "`crm resource start db-server` starts a stopped database as it is"
+)
 
 
 @_told
@@ -108,7 +114,8 @@ def restore(
     allow_damaged
         Replace single databases even if damaged tables keep hadb from saving all of their old data.
 
-    A whole restore is prepared and tested first, so the downtime is one restart of the server.
+    A whole restore is prepared and tested first, so the downtime is one restart of the server. The result shows the
+    tables and rows of each database, before and after. If one is left half restored, the exit code is 1.
 
     CLI Example:
 
@@ -134,12 +141,8 @@ def restore(
     # Only where it is given: a node may still have modules that do not know it.
     consent: dict[str, Any] = {"allow_damaged": True} if allow_damaged else {}
     if database != "*":
-        try:
+        with _if_interrupted(_HALF):
             done = pair.watch("dbbackup.restore_database", directory, database, **source, **how, **consent)
-        except Silent as error:
-            raise HadbError(
-                f"{error}; `salt-run hadb.status` says if a database is left half restored"
-            ) from None
         named = ", ".join(single.names(database, ()))
         result = f"{verb} database {named} from {_source(done)} on {node}{_replayed(done, until)}"
         return _answer(result, done, _saved(done))
@@ -148,18 +151,17 @@ def restore(
         "mount_point": pair.settings["storage"]["filesystem"]["mount_point"],
     }
     if undo and name:
-        done = pair.do("dbbackup.undo", directory, dump=name, **how, **consent)
+        with _if_interrupted(_HALF):
+            done = pair.await_job("dbbackup.undo", directory, dump=name, **how, **consent)
         return _answer(f"{verb} the databases of {done['name']} on {node}", done, _saved(done))
     if undo:
-        done = pair.do("dbbackup.undo", directory, **how)
+        with _if_interrupted(_INTACT):
+            done = pair.await_job("dbbackup.undo", directory, **how)
         return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
     wanted = db_content.wanted(server["presets"], server["databases"], server["accounts"])
     source["accounts"] = [f"{account.name}@{host}" for account in wanted.accounts for host in account.hosts]
-    try:
+    with _if_interrupted(_INTACT):
         done = pair.watch("dbbackup.restore", directory, user=server["user"]["name"], **source, **how)
-    except Silent as error:
-        back = "the data is intact, either old or restored. If the database is stopped: `crm resource start db-server`"
-        raise HadbError(f"{error}; {back}") from None
     answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, until)}", done, _kept(node, done))
     if test:
         return answer
@@ -292,14 +294,25 @@ def _until(until: object) -> dict[str, str]:
     return {"until": "now" if goal == recovery.LATEST else timelines.told(goal)}
 
 
+@contextlib.contextmanager
+def _if_interrupted(advice: str) -> Iterator[None]:
+    try:
+        yield
+    except Silent as error:
+        raise HadbError(f"{error}; {advice}") from None
+
+
 def _answer(result: str, done: dict[str, Any], before: str | None) -> dict[str, Any]:
+    half = ", ".join(done.get("half_restored", ()))
     answer = {
-        "result": result,
+        "result": f"{result}, but {half} is half restored" if half else result,
+        "databases": {name: census.line(change) for name, change in done.get("contents", {}).items()},
         "before": "old" in done and (before or "nothing"),
         "downtime": "downtime" in done and f"{done['downtime']} s",
         "warnings": done["warnings"],
     }
-    return {key: value for key, value in answer.items() if value}
+    answer = {key: value for key, value in answer.items() if value}
+    return hadb_salt.failed(__context__, answer) if half else answer
 
 
 def _source(done: dict[str, Any]) -> str:
@@ -319,6 +332,8 @@ def _replayed(done: dict[str, Any], until: object) -> str:
     if not goal:
         return ""
     replaying = f", replaying {'incomplete ' if done.get('incomplete') else ''}binlogs"
+    if done.get("stops_early"):
+        return f"{replaying} up to {timelines.told(done['through'])}, where the unfinished restore began"
     if isinstance(goal, str):
         return f"{replaying} through commit {goal} of {timelines.told(done['through'])}"
     moment = done["through"] if timelines.AS_IN_BINLOGS.fullmatch(str(until).strip()) else goal

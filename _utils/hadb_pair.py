@@ -270,9 +270,19 @@ class Pair:
         return str(foreseen["node"])
 
     def watch(self, function: str, *arg: Any, through: str, **kwarg: Any) -> Any:
-        """Call a function that takes long, as :meth:`do` does, and print its progress."""
+        """Call a function that takes long, as :meth:`await_job` does, and print its progress."""
         with hadb_watch.shown(self._opts, [self._minions[through]]):
-            return self.do(function, *arg, through=through, progress=True, **kwarg)
+            return self.await_job(function, *arg, through=through, progress=True, **kwarg)
+
+    def await_job(self, function: str, *arg: Any, through: str, **kwarg: Any) -> Any:
+        """Call a function that takes long, as :meth:`do` does, and tell a job that died from a silent minion."""
+        try:
+            return self.do(function, *arg, through=through, **kwarg)
+        except Silent:
+            self.do("test.ping", through=through)
+            raise Silent(
+                f"{through}: {function} has ended without a result, as when its process is killed"
+            ) from None
 
     def do(self, function: str, *arg: Any, through: str = "", **kwarg: Any) -> Any:
         """Call a function on a node, by default any that is in the cluster.

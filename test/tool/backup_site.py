@@ -20,18 +20,22 @@ from types import SimpleNamespace
 import pymysql
 import pytest
 from chroots import EACH_SERVER, WITH_MARIADB
-from database_chroot import ENVIRONMENT, Node, small, wait_for_end
+from database_chroot import ENVIRONMENT, Failed, Node, small, wait_for_end
 from scenario.formula import released
 from scenario.wait import until
 
 from hadb_core import files
 from hadb_core.checks import table
 from hadb_core.database import db_binlog
+from hadb_core.effects import reserve_file
 
 PLACE = "/run/site/backup"
 SOCKET = "/run/mysqld/mysqld.sock"
 FORMAT_1, FORMAT_2 = "1c51678", "0859e13"
 PATIENCE = 120
+_CUT = """case "$*" in *mysqld/mysqld.sock*) ;; *) exec "/run/real/${0##*/}" "$@" ;; esac
+sed -e '/^LINE/{e touch /run/cut' -e 'Q}' | "/run/real/${0##*/}" "$@" && { [ ! -e /run/cut ] || kill -KILL 0; }
+"""
 
 any_server = pytest.mark.parametrize("site", EACH_SERVER, indirect=True)
 mariadb = pytest.mark.parametrize("site", WITH_MARIADB, indirect=True)
@@ -82,6 +86,7 @@ class Site(Node):
     def close(self) -> None:
         self.stop_archiver()
         self.stop(signal.SIGKILL)
+        (self.work / "dbmnt" / reserve_file.NAME).unlink(missing_ok=True)
         for path in self.disks:
             subprocess.run(["umount", "--lazy", path], check=True)
 
@@ -213,6 +218,26 @@ class Site(Node):
     def restore_databases(self, names: str, until: int | str = "", **how) -> dict:
         how |= {"until": written(until)} if until else {}
         return self.call("dbbackup.restore_database", PLACE, names, **{"replace": True, **how})
+
+    def interrupt(self, at: str, function: str, *args, **how) -> None:
+        """Kill a restore before its `stop` or `start`, or where its load comes to a line that begins so."""
+        hook = self.work / "run" / f"before-{at}"
+        if at in ("stop", "start"):
+            hook.write_text("kill -KILL 0")
+        else:
+            self.wrap(self.flavour, _CUT.replace("LINE", at))
+        try:
+            answer, traceback = self.begin(self.order(function, "_modules", PLACE, *args, **how)).communicate(
+                timeout=PATIENCE
+            )
+        finally:
+            self.shadowed.clear()
+            for path in (hook, self.work / "run/cut"):
+                path.unlink(missing_ok=True)
+        assert not traceback, traceback
+        if answer:
+            assert "error" in json.loads(answer), "it was not interrupted"
+            raise Failed(json.loads(answer)["error"], json.loads(answer)["text"])
 
     def archive(self) -> None:
         """Have the archiver run, and wait until it has all that was written."""

@@ -104,12 +104,13 @@ def test_a_half_loaded_database_costs_no_good_backup_and_stays_a_finding(site):
     site.shadowed.clear()
     finding = site.unfinished()
     assert "shop" in finding and site.call("dbbackup.make", PLACE, keep=1)["removed"] == []
+    half = max(site.call("dbbackup.available", PLACE))
     with pytest.raises(Failed, match="was made while shop was half restored"):
-        site.restore_databases("shop")
+        site.restore_databases("shop", name=half)
     with pytest.raises(Failed, match="an earlier restore of shop has not finished"):
         site.restore_databases("bar,shop", name=good)
-    assert site.restore("now")["warnings"] == [finding] == [site.unfinished()]
-    site.restore_databases("shop", name=good)
+    assert site.restore("now")["warnings"][-1] == finding == site.unfinished()
+    assert site.restore_databases("shop")["name"] == good
     assert (site.rows(), site.unfinished()) == ([1, 2], "")
     assert good in site.call("dbbackup.make", PLACE, keep=1)["removed"]
 

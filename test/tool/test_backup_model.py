@@ -1,5 +1,8 @@
 """Random histories on a real server: a restore gives the model's rows, or is rightly refused and changes nothing.
 
+Each history has interrupted restores, and after them what the runbook or the status offers. Sixteen seeds in a row have
+each of those steps with each form of `until`.
+
 HADB_SEEDS=0-99 plays more of them, HADB_SUITE=sid on another server, HADB_RELEASE=0859e13 on a release's code.
 """
 
@@ -8,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import datetime
 import functools
+import itertools
 import os
 import random
 import re
@@ -19,8 +23,10 @@ from typing import NamedTuple
 
 import pymysql
 import pytest
-from backup_site import Site, tick
+from backup_site import PLACE, Site, tick, written
 from database_chroot import Failed
+
+from hadb_core.effects import unfinished
 
 FIRST, LAST = map(int, os.environ.get("HADB_SEEDS", "0-2").split("-"))
 STEPS = 22
@@ -29,6 +35,9 @@ WEIGHTS = {
     **{"ddl": 2, "half_fail": 2, "large_row": 0.5, "temporary": 1.5, "zone": 1, "clock": 0.7},
     **{"archiver": 2, "damage": 1.5, "restore": 4, "restore_shop": 2},
 }  # fmt: skip
+FORMS = ("now", "time", "commit", "backup")
+AFTER_A_LOAD = list(itertools.product(("repeat", "undo_load", "clear_and_repeat", "repair_by_hand"), FORMS))
+AFTER_AN_EXCHANGE = list(itertools.product(("repeat", "start", "undo", "interrupt_undo"), FORMS))
 SET_UP = (
     "CREATE TABLE shop.large (a LONGBLOB, b LONGBLOB)",
     "CREATE TABLE shop.dated (made DATETIME, due TIMESTAMP NULL)",
@@ -58,7 +67,7 @@ class Model:
     """Knows what clients saw at each moment, and which files it has harmed itself; it reads no binlog."""
 
     def __init__(self, site: Site, seed: int) -> None:
-        self.site, self.dice = site, random.Random(seed)
+        self.site, self.seed, self.dice = site, seed, random.Random(seed)
         self.now, self.step = State(frozenset(), ()), 0
         self.moments: dict[int, State] = {}
         self.backups: dict[str, tuple[float, State]] = {}
@@ -72,6 +81,9 @@ class Model:
     def play(self) -> None:
         self.site.query(*SET_UP)
         drawn = self.dice.choices(list(WEIGHTS), list(WEIGHTS.values()), k=STEPS)
+        # Early, because damage may leave nothing to restore.
+        drawn.insert(self.dice.randrange(4), "interrupt_load")
+        drawn.insert(self.dice.randrange(6), "interrupt_exchange")
         for name in ("write", "backup", "moment", "half_fail", "restore_all", *drawn, "write", "restore"):
             print(name, sorted(self.now.rows))
             getattr(self, name)()
@@ -90,8 +102,12 @@ class Model:
             for (name,) in sorted(site.query(TABLES))
         ]
         large = site.query("SELECT CRC32(a), CRC32(b) FROM shop.large")
-        accounts = site.query("SELECT user FROM mysql.user ORDER BY 1")
-        return {"shop": (tables, large), "other": (site.query("SELECT id FROM other.steps"), accounts)}
+        return {"shop": (tables, large), "other": self.other()}
+
+    def other(self) -> tuple:
+        return self.site.query("SELECT id FROM other.steps"), self.site.query(
+            "SELECT user FROM mysql.user ORDER BY 1"
+        )
 
     def write(self) -> None:
         gone = set(self.dice.sample(sorted(self.now.rows), self.dice.randint(0, len(self.now.rows) // 2)))
@@ -221,37 +237,191 @@ class Model:
         logs = self.on_volume()
         if reached := self.attempt(self.site.restore, target):
             done, wanted = reached
-            assert self.site.rows() == sorted(wanted.rows)
-            assert self.picture() == {"shop": wanted.shop, "other": wanted.other}
+            self.expect(wanted)
             shutil.rmtree(self.site.outside(done["old"]))
-            self.now, self.unarchived = wanted, self.unarchived - logs
+            self.unarchived -= logs
             self.seen["restored"] += 1
 
-    def restore_shop(self) -> None:
+    def restore_shop(self, target: str = "") -> None:
         self.catch_up()
         if reached := self.attempt(
-            functools.partial(self.site.restore_databases, "shop"), "" if self.is_today else "backup"
+            functools.partial(self.site.restore_databases, "shop"), target if self.is_today else "backup"
         ):
-            _, wanted = reached
-            assert self.picture() == {"shop": wanted.shop, "other": self.now.other}
-            # The load may have filled a binlog.
-            passed = sorted(one for one in self.on_volume() if one > self.now.way[-1][1:])
-            self.now = self.now._replace(
-                rows=wanted.rows, way=(*self.now.way, *((self.step, *one) for one in passed))
-            )
-            self.unarchived.update(passed)
+            self.expect_shop(reached[1])
             self.seen["restored one"] += 1
 
-    def attempt(self, restore, target: int | str) -> tuple[dict, State] | None:
+    def expect_shop(self, wanted: State) -> None:
+        assert self.picture() == {"shop": wanted.shop, "other": self.now.other}
+        assert not self.finding()
+        self.now = self.now._replace(rows=wanted.rows)
+        self.note_passed_binlogs()
+
+    def note_passed_binlogs(self) -> None:
+        """A load may have filled a binlog."""
+        passed = sorted(one for one in self.on_volume() if one > self.now.way[-1][1:])
+        self.now = self.now._replace(way=(*self.now.way, *((self.step, *one) for one in passed)))
+        self.unarchived.update(passed)
+
+    def finding(self) -> str:
+        return " ".join(map(str, unfinished.findings(unfinished.read(self.site.datadir))))
+
+    def interrupted(self, at: str, form: str, *order: str) -> tuple[dict, State] | None:
+        """Kill a restore. Return its arguments and the state that it was asked for, unless it rightly refuses."""
+
+        def killed(until: int | str, name: str) -> dict:
+            how = {"until": written(until), "name": name, "replace": True}
+            self.site.interrupt(at, *order, **how)
+            return how
+
+        self.write()
+        self.note()
+        self.catch_up()
+        target = self.dice.choice(list(self.moments)) if form in ("time", "commit") else form
+        return self.attempt(killed, target, by_commit=form == "commit")
+
+    def interrupt_load(self) -> None:
+        step, form = AFTER_A_LOAD[self.seed % len(AFTER_A_LOAD)]
+        at = self.dice.choice(["CREATE DATABASE ..!", "LOCK TABLES .old", "LOCK TABLES .sold"])
+        if not (reached := self.interrupted(at, form, "dbbackup.restore_database", "shop")):
+            return
+        intact = self.now
+        assert "shop" in self.finding()
+        # The other database goes on meanwhile.
+        self.site.query(f"INSERT INTO other.steps VALUES ({-self.step})")
+        self.now = self.now._replace(other=self.other())
+        in_between = self.dice.choice([written(tick()), self.site.last_commit()])
+        self.note_passed_binlogs()
+        meanwhile = self.dice.choice(
+            ["catch_up", "catch_up", "kill", "back_up_half", "restore_half", "copy_half"]
+        )
+        print(" ", step, form, "after", meanwhile)
+        getattr(self, meanwhile)()
+        self.note_passed_binlogs()
+        self.catch_up()
+        getattr(self, step)(*reached)
+        self.seen[f"{step} of a load, {form}"] += 1
+        if self.dice.random() < 0.5:
+            self.note()
+            self.revisit(in_between, intact)
+
+    def back_up_half(self) -> None:
+        self.site.backup(keep=1)
+
+    def restore_half(self) -> None:
+        logs = self.on_volume()
+        if done := self.unless_harmed(lambda: self.site.restore("now")):
+            assert done["half_restored"] == ["shop"] and "shop" in self.finding()
+            shutil.rmtree(self.site.outside(done["old"]))
+            self.unarchived -= logs
+
+    def copy_half(self) -> None:
+        if done := self.unless_harmed(lambda: self.site.call("dbbackup.copy", PLACE, until="now")):
+            assert done["half_restored"] == ["shop"]
+            self.site.call("dbbackup.copy", PLACE, remove=True)
+
+    def unless_harmed(self, act):
+        """Return the result of a restore, or nothing where it refuses for what this history has done to it."""
+        try:
+            return act()
+        except Failed as refusal:
+            print(" ", refusal)
+            is_in_doubt = self.seen["jumps"] and "does not show where" in str(refusal)
+            assert is_in_doubt or self.has_reason("", "now", self.now), refusal
+            return None
+
+    def repeat(self, how: dict, wanted: State) -> None:
+        if self.unless_harmed(lambda: self.site.call("dbbackup.restore_database", PLACE, "shop", **how)):
+            self.expect_shop(wanted)
+        else:
+            self.undo_load()
+
+    def undo_load(self, *_) -> None:
+        (dump,) = re.findall(r"`salt-run hadb.restore (\S+) undo=True`", self.finding())
+        self.site.call("dbbackup.undo", PLACE, dump=dump)
+        self.expect_shop(self.now)
+
+    def clear_and_repeat(self, how: dict, wanted: State) -> None:
+        (self.site.datadir / ".hadb-unfinished").unlink()
+        if self.unless_harmed(lambda: self.restore_or_follow_the_refusal(**how)):
+            self.expect_shop(wanted)
+        else:
+            self.repair_by_hand()
+
+    def repair_by_hand(self, *_) -> None:
+        dump = max(self.site.share.glob("shop-before-*Z.sql"))
+        self.site.query("SET GLOBAL max_allowed_packet = 1 << 30")
+        self.site.run(["sh", "-c", f"mysql --max-allowed-packet=1G <{PLACE}/{dump.name}"])
+        (self.site.datadir / ".hadb-unfinished").unlink(missing_ok=True)
+        self.expect_shop(self.now)
+        self.backup()
+        self.note()
+        self.write()
+        self.note()
+        self.restore_shop("now")
+
+    def restore_or_follow_the_refusal(self, **how) -> dict:
+        try:
+            return self.site.call("dbbackup.restore_database", PLACE, "shop", **how)
+        except Failed as refusal:
+            if not (
+                offered := re.search(
+                    r"hadb.restore database=shop until='?(.+?)'? replace=True`", str(refusal)
+                )
+            ):
+                raise
+            self.seen["sent before a load"] += 1
+            return self.site.restore_databases("shop", offered[1])
+
+    def revisit(self, until: str, intact: State) -> None:
+        """A point in the middle of a load gives what was there before it, also when that is long finished."""
+        self.catch_up()
+        try:
+            self.restore_or_follow_the_refusal(until=until, replace=True)
+        except Failed as refusal:
+            print(" ", refusal)
+            assert self.seen["jumps"] or self.has_reason("", int(time.time()), intact), refusal
+        else:
+            self.expect_shop(intact)
+
+    def interrupt_exchange(self) -> None:
+        step, form = AFTER_AN_EXCHANGE[(self.seed + 5) % len(AFTER_AN_EXCHANGE)]
+        at = self.dice.choice(["stop", "start", "start"])
+        if not (reached := self.interrupted(at, form, "dbbackup.restore")):
+            return
+        (how, wanted), old = reached, self.now
+        print(" ", step, form, "at", at)
+        if step == "start" or not self.unless_harmed(
+            lambda: self.site.call("dbbackup.restore", PLACE, **how)
+        ):
+            step, wanted = "start", wanted if at == "start" else old
+            if "mysqld" not in self.site.servers():
+                self.site.start()
+        self.expect(wanted)
+        if step == "interrupt_undo":
+            self.site.interrupt("start", "dbbackup.undo")
+            if self.dice.random() < 0.5:
+                self.site.start()
+        if step in ("undo", "interrupt_undo"):
+            self.site.call("dbbackup.undo", PLACE)
+            self.expect(old)
+        for path in self.site.datadir.parent.glob("mysql.before-*"):
+            shutil.rmtree(path)
+        self.seen[f"{step} of an exchange, {form}"] += 1
+
+    def expect(self, wanted: State) -> None:
+        assert self.site.rows() == sorted(wanted.rows)
+        assert self.picture() == {"shop": wanted.shop, "other": wanted.other}
+        self.now = wanted
+
+    def attempt(self, restore, target: int | str, by_commit: bool | None = None) -> tuple[dict, State] | None:
         """Return the answer of a restore and the state that it was asked for, or nothing where it rightly refuses."""
         target = target or self.dice.choice(
             ["now", "now", "backup", *[self.dice.choice(list(self.moments))] * 4]
         )
         name = self.dice.choice(list(self.backups)) if target == "backup" else ""
         wanted = self.backups[name][1] if name else self.moments.get(target, self.now)
-        until = (
-            wanted.commit if target in self.moments and self.dice.random() < 0.3 and self.is_today else target
-        )
+        by_commit = self.dice.random() < 0.3 and self.is_today if by_commit is None else by_commit
+        until = wanted.commit if target in self.moments and by_commit else target
         before = self.identity()
         print(" ", target, until, name)
         try:

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from hadb_core import files, untrusted
-from hadb_core.backup import binlog, share
+from hadb_core.backup import binlog, room, share
 from hadb_core.backup.instance import Instance
 from hadb_core.database import db_binlog
 from hadb_core.effects import db_client
@@ -107,6 +107,8 @@ def _extend(instance: Instance, source: Path, have: binlog.Scan, is_over: bool) 
     body = found.end - found.closed
     last = _read(instance, source, first, body, found.end - body)
     last += binlog.stop_event(first, found.end, found.time) if seal else b""
+    # Urgent, so that a backup which fills the share is stopped before the archive is.
+    room.Disk(have.path.parent.parent).require(found.end - have.end, is_urgent=True)
     with os.fdopen(os.open(have.path, os.O_WRONLY | os.O_CREAT, 0o600), "wb") as copy:
         copy.seek(have.end)
         copy.write(first[have.end :])

@@ -14,7 +14,7 @@ import struct
 import uuid
 import zlib
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
@@ -29,6 +29,7 @@ _MYSQL_GTID, _MYSQL_GTIDS = 33, (33, 34, 42)
 _ANNOTATION, _MYSQL_ANNOTATION = 160, 29  # the statement that has changed the rows which follow
 _COMMITS = (16, 38, 40)  # XID, XA PREPARE, a compressed transaction
 _CHUNK = 1 << 20
+_ON_A_DATABASE = (b"DROP DATABASE ", b"CREATE DATABASE ")
 # A `~` marks the second copy that backup format 1 kept of a log while it was fetched again.
 _NAME = re.compile(r"(.+)\.(\d{6,})~?")
 
@@ -60,6 +61,14 @@ class Commit(NamedTuple):
     time: int
 
 
+class Statement(NamedTuple):
+    """A statement that is a commit of its own, in the binlog of this ``number``."""
+
+    number: int
+    commit: Commit
+    text: str
+
+
 @dataclass
 class Scan:
     """What was read of a file.
@@ -76,6 +85,8 @@ class Scan:
         Why nothing behind ``end`` can be trusted. A torn end is no fault.
     before, after
         The GTID state at its beginning and at ``end``; ``None`` where that is not known.
+    on_databases
+        Its statements that create or drop a database.
     """
 
     path: Path
@@ -87,6 +98,7 @@ class Scan:
     fault: str = ""
     before: Gtids | None = None
     after: Gtids | None = None
+    on_databases: list[Statement] = field(default_factory=list)
 
 
 class _Event(NamedTuple):
@@ -185,6 +197,11 @@ def scan(path: Path, *, resume: int = 0, since: int = 0, until: float = math.inf
                 _take(found, opening)
                 if opening is not last and last.end > since:
                     found.behind = max(found.time, _HEADER.unpack_from(first, len(_MAGIC))[0]) - time
+                if (text := _statement(last)).startswith(_ON_A_DATABASE) and opening is not last:
+                    commit = _commit(path, found.end, opening, last, time)
+                    found.on_databases.append(
+                        Statement(number(path.name), commit, text.decode(errors="replace"))
+                    )
                 found.end, found.time = last.end, max(found.time, time)
         except _Damaged as damage:
             found.fault = f"{damage} behind offset {found.end}"
@@ -198,7 +215,7 @@ def commits(path: Path, start: int = 0) -> Iterator[Commit]:
         at = file.seek(max(start, len(first)))
         for opening, last, time in _units(_events(file, _summed(first))) if first else ():
             if opening is not last:
-                yield Commit(_gtid(opening) or f"{path.name.rstrip('~')}:{last.end}", at, last.end, time)
+                yield _commit(path, at, opening, last, time)
             at = last.end
 
 
@@ -212,6 +229,10 @@ def statements(segment: Segment) -> Iterator[str]:
                 yield text.decode(errors="replace")
             if event.end >= segment.end:
                 return
+
+
+def _commit(path: Path, start: int, opening: _Event, last: _Event, time: int) -> Commit:
+    return Commit(_gtid(opening) or f"{path.name.rstrip('~')}:{last.end}", start, last.end, time)
 
 
 def _gtid(event: _Event) -> str:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from hadb_core.backup import binlog, commits, share
-from hadb_core.backup.binlog import Commit, Position, Scan, Segment
+from hadb_core.backup.binlog import Commit, Position, Scan, Segment, Statement
 from hadb_core.backup.instance import Instance
 from hadb_core.backup.timelines import Leg
 
@@ -26,6 +26,8 @@ class Stretch:
         Why it ends before binlogs that are known to have been written.
     doubt
         Why the dates of commits do not show where the time is that it was to end at.
+    on_databases
+        The statements in ``segments`` that create or drop a database.
     """
 
     end: Position
@@ -33,6 +35,7 @@ class Stretch:
     hole: str = ""
     segments: list[Segment] = field(default_factory=list)
     doubt: commits.Doubt | None = None
+    on_databases: list[Statement] = field(default_factory=list)
 
 
 class Logs:
@@ -46,11 +49,15 @@ class Logs:
         self._catalog, self._instance = catalog, instance
         self._glance = functools.cache(binlog.glance) if quick else None
 
-    def follow(self, leg: Leg, until: float = math.inf, *, sealed: bool = True) -> Stretch:
+    def follow(
+        self, leg: Leg, until: float = math.inf, *, sealed: bool = True, resumes: bool = False
+    ) -> Stretch:
         """Follow a leg to its end, or to the first transaction of a time or later.
 
         sealed
             The archiver has closed the copies of binlogs that a crash left open. That of format 1 did not.
+        resumes
+            The leg begins where an earlier stretch has ended, so what lies before is not read again.
         """
         own, now = self._own(leg.timeline), time.time()
         copies = self._copies(leg.timeline, own)
@@ -59,9 +66,8 @@ class Logs:
         found, previous, behind = Stretch(leg.start), None, 0
         for number in range(leg.start.number, goal.number + 1) if leg.stop != leg.start else ():
             start = leg.start.offset if number == leg.start.number else 0
-            log = _best(
-                copies[number], self._glance or functools.partial(binlog.scan, since=start, until=until)
-            )
+            scan = functools.partial(binlog.scan, resume=start if resumes else 0, since=start, until=until)
+            log = _best(copies[number], self._glance or scan)
             if not log:
                 found.hole = f"binlog {number} of {leg.timeline} is missing"
                 return found
@@ -71,6 +77,7 @@ class Logs:
             end = min(log.end, goal.offset) if leg.stop and number == goal.number else log.end
             if end > start:
                 found.segments.append(Segment(log.path, start, end))
+                found.on_databases += (one for one in log.on_databases if start < one.commit.end <= end)
                 found.end = Position(number, end)
                 found.through = max(found.through, log.time if log.time <= now else 0)
             behind = behind if log.behind is None else log.behind

@@ -161,7 +161,7 @@ def load(run_all: RunAll, dump: Dump, socket: str, disk: room.Disk) -> list[str]
 
     Raises HadbError with the server's words at any other error, and before the server's ``disk`` is full.
     """
-    client = [*db_server.local_client(db_client.program(), socket), "--max-allowed-packet=1G", "--comments"]
+    client = _client(socket)
     header, *parts = itertools.starmap(
         range, itertools.pairwise([0, *(one.start for one in dump.sections), dump.size])
     )
@@ -185,6 +185,15 @@ def load(run_all: RunAll, dump: Dump, socket: str, disk: room.Disk) -> list[str]
                     raise
                 skipped.append(f"{database}.{section.view}")
     return skipped
+
+
+def execute(socket: str, statements: str) -> None:
+    """Run statements as a load does: their comments reach the server."""
+    _feed(_client(socket), statements)
+
+
+def _client(socket: str) -> list[str]:
+    return [*db_server.local_client(db_client.program(), socket), "--max-allowed-packet=1G", "--comments"]
 
 
 def _feed(client: list[str], statements: str, more: Iterable[bytes] = ()) -> None:

@@ -41,15 +41,24 @@ def statuses(run_all: RunAll, condition: str = "TRUE") -> dict[Event, str]:
     return {Event(row["database"], row["name"], row["definer"]): row["status"] for row in rows}
 
 
-def enable_again(run_all: RunAll, before: Mapping[Event, str], replayed: Sequence[Segment]) -> list[str]:
-    """Enable the events that only the replay can have disabled, and return a warning about the others."""
+def disabled_by_replay(run_all: RunAll, before: Mapping[Event, str]) -> list[Event]:
+    """Return the events that the trial server has disabled as a replica."""
     after = statuses(run_all)
-    disabled = [one for one, status in after.items() if status in _ON_A_REPLICA and before.get(one) != status]
-    if not disabled:
-        return []
-    doubts = [
-        text.lower() for one in replayed for text in binlog.statements(one) if _MAY_DISABLE.search(text)
-    ]
+    return [one for one, status in after.items() if status in _ON_A_REPLICA and before.get(one) != status]
+
+
+def disabling(segment: Segment) -> list[str]:
+    """Return the statements in a segment that may have disabled or renamed an event, in small letters."""
+    return [text.lower() for text in binlog.statements(segment) if _MAY_DISABLE.search(text)]
+
+
+def enable_again(run_all: RunAll, before: Mapping[Event, str], doubts: Sequence[str]) -> list[str]:
+    """Enable the events that only the replay can have disabled, and return a warning about the others.
+
+    doubts
+        What :func:`disabling` has found in the replayed binlogs.
+    """
+    disabled = disabled_by_replay(run_all, before)
     were_off = {str(one) for one, status in before.items() if status != "ENABLED"}
     left = [
         one for one in disabled if str(one) in were_off or any(one.name.lower() in text for text in doubts)

@@ -36,7 +36,7 @@ class Server:
     """
 
     def __init__(self, functions: Mapping[str, Any], socket: str) -> None:
-        self._salt, self._socket = functions, socket
+        self._salt, self.socket = functions, socket
         self.downtime = 0.0
 
     def refuse_held(self) -> None:
@@ -53,7 +53,7 @@ class Server:
         try:
             self._salt["pacemaker.stop"](SERVER, timeout=0)
             # The socket is cheap to look at, and the last thing to go.
-            _wait(lambda: not Path(self._socket).exists(), 5)
+            _wait(lambda: not Path(self.socket).exists(), 5)
             if not _wait(lambda: not self._salt["pacemaker.status"]()["resources"][SERVER]["active"], _STOP):
                 raise HadbError(f"the database has not stopped within {_STOP} s; its data is unchanged")
             yield
@@ -63,17 +63,25 @@ class Server:
                 self._salt["pacemaker.cleanup"](SERVER, timeout=0)
         finally:
             self._salt["pacemaker.start"](SERVER, timeout=0)
-        if not _wait(lambda: self._has_started(seen), _START):
-            raise NoStart(f"the server has not started within {_START} s")
+        self._await_start(seen)
         self.downtime = round(time.monotonic() - began, 1)
         self._salt["pacemaker.settled"](_STOP, [SERVER])
+
+    def start(self) -> None:
+        """Start it, unless it runs. Raises :class:`NoStart`, also for a start that has failed before."""
+        self._salt["pacemaker.start"](SERVER, timeout=0)
+        self._await_start([])
 
     def settle(self) -> None:
         """Wait until Pacemaker has nothing left to do."""
         self._salt["pacemaker.settled"](_STOP, [])
 
+    def _await_start(self, seen: list[Any]) -> None:
+        if not _wait(lambda: self._has_started(seen), _START):
+            raise NoStart(f"the server has not started within {_START} s")
+
     def _has_started(self, seen: list[Any]) -> bool:
-        if _wait(lambda: self._salt["dbinstance.ping"](self._socket), 3):
+        if _wait(lambda: self._salt["dbinstance.ping"](self.socket), 3):
             return True
         for failure in self._failures():
             if failure not in seen:

@@ -16,6 +16,9 @@ UNLOGGED = finding(
     "the server writes no binary log yet",
     "`salt-run hadb.pending apply=True`, or `hadb:backup:log: false`",
 )
+MORE_ROOM = (
+    "free space there, or keep fewer: lower hadb:backup:keep or keep_days, then `salt-run hadb.deploy`"
+)
 _BACKUP = "`salt-run hadb.backup`"
 
 
@@ -51,6 +54,8 @@ class Health:
         Binlogs are to be archived, and the server writes none.
     omissions
         The settings by which it leaves commits out of them.
+    spare, needed
+        The bytes that the backup directory has room for, and those of one backup.
     offsite, offsite_every
         ``None`` without a restic repository, and the seconds between two copies.
     """
@@ -64,6 +69,8 @@ class Health:
     omissions: tuple[str, ...] = ()
     offsite: Offsite | None = None
     offsite_every: int = 0
+    spare: int = 0
+    needed: int = 0
 
 
 def verdict(health: Health, directory: str, now: float) -> Finding | None:
@@ -81,7 +88,10 @@ def verdict(health: Health, directory: str, now: float) -> Finding | None:
     if health.unlogged:
         return UNLOGGED
     if health.made == 0:
-        return finding("backup-missing", f"there is no backup yet in {directory}", _BACKUP)
+        fetch = "; `salt-run hadb.offsite fetch=True` first, if they were lost" if health.offsite else ""
+        return finding(
+            "backup-missing", f"there is no backup of this database in {directory}", _BACKUP + fetch
+        )
     if health.made and now - health.made > OVERDUE:
         found = f"the newest backup is {(now - health.made) // 3600:.0f} hours old"
         return finding("backup-late", found, "`systemctl status hadb-backup.timer` on the active node")
@@ -92,7 +102,15 @@ def verdict(health: Health, directory: str, now: float) -> Finding | None:
         found = f"the binlog lacks commits, which no restore can replay: {', '.join(health.omissions)}"
         remedy = f"change hadb:database:settings, `salt-run hadb.pending apply=True`, then {_BACKUP}"
         return finding("binlog-filtered", found, remedy)
-    return _of_offsite(health.offsite, health.offsite_every, now) if health.offsite else None
+    of_offsite = _of_offsite(health.offsite, health.offsite_every, now) if health.offsite else None
+    return of_offsite or _of_share(health, directory)
+
+
+def _of_share(health: Health, directory: str) -> Finding | None:
+    if health.spare >= 2 * health.needed:
+        return None
+    fitting = "only one more backup" if health.spare >= health.needed else "no further backup"
+    return finding("share-filling", f"{directory} has room for {fitting}", MORE_ROOM)
 
 
 def _of_offsite(offsite: Offsite, every: int, now: float) -> Finding | None:

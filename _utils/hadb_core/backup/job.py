@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from hadb_core.backup import attempts, instance, making, progress, settings, side, staging
+from hadb_core.backup import attempts, expiring, instance, making, progress, settings, side, staging
 from hadb_core.effects import db_client, turn
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, directly
@@ -22,9 +22,9 @@ def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> di
     with attempts.recorded(volume.datadir):
         staging.discard(volume.datadir)
         server = db_client.query(run_all, _VERSION, site.socket)[0]["version"]
+        removed = expiring.make_room(site, volume, tell)
         made = making.make(run_all, site, volume, site.config, server, tell)
-        # A backup of a half loaded database must not take the place of a good one.
-        removed = [] if made["unfinished"] else making.expire(site, volume.filesystem, max(1, site.keep))
+        removed += expiring.expire(site, volume, max(1, site.keep))
     return {"name": made["name"], "bytes": made["bytes"], "seconds": made["seconds"], "removed": removed}
 
 

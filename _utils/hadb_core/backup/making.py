@@ -1,10 +1,9 @@
-"""Making a backup: copy, check, manifest, and only then its name. What has expired goes afterwards."""
+"""Making a backup: copy, check, manifest, and only then its name."""
 
 from __future__ import annotations
 
 import datetime
 import itertools
-import math
 import shutil
 import socket as network
 import time
@@ -13,12 +12,11 @@ from typing import Any
 
 from hadb_core import untrusted
 from hadb_core.backup import (
-    binlog,
+    health,
     hot_copy,
     instance,
     manifest,
     progress,
-    retention,
     room,
     share,
     timelines,
@@ -26,15 +24,21 @@ from hadb_core.backup import (
 )
 from hadb_core.backup.settings import Settings
 from hadb_core.database import db_facts
-from hadb_core.effects import unfinished
+from hadb_core.effects import reserve_file, unfinished
 from hadb_core.errors import HadbError
 from hadb_core.process import RunAll, run
 
+# A backup has only the redo log that was written meanwhile, and no temporary tables.
+_NOT_COPIED = ("ib_logfile*", "#innodb_redo/*", "ibtmp*", "#innodb_temp/*", reserve_file.NAME)
+# What the server that checks it writes: 8 MiB of redo log, and 12 MiB of temporary tables.
+_OF_TRIAL = 20 << 20
+
 
 def size_of(volume: instance.Volume) -> int:
-    """Return how many bytes a backup of an instance needs at most."""
+    """Return about how many bytes a backup of an instance needs."""
     logs = [path for path in instance.logs_of(volume) if path.is_relative_to(volume.datadir)]
-    return room.length(volume.datadir) - sum(path.stat().st_size for path in logs if path.exists())
+    others = [path for pattern in _NOT_COPIED for path in volume.datadir.glob(pattern)]
+    return room.length(volume.datadir, without={*logs, *others}) + _OF_TRIAL
 
 
 def make(
@@ -44,8 +48,7 @@ def make(
     catalog, began, flavour = share.catalog(site.directory), time.time(), db_facts.flavour(server)
     catalog.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     draft, size = draft_in(catalog.directory, volume.filesystem), size_of(volume)
-    shutil.rmtree(draft, ignore_errors=True)
-    target = room.Disk(draft, "free space there, or keep fewer: hadb:backup:keep")
+    target = room.Disk(draft, health.MORE_ROOM)
     target._replace(path=catalog.directory).require(size)
     tell(f"Backing up to {site.directory}")
     before = instance.look(volume, catalog)
@@ -94,28 +97,15 @@ def make(
     return {"name": name, **about, "seconds": round(time.time() - began, 1)}
 
 
-def expire(site: Settings, filesystem: str, keep: int) -> list[str]:
-    """Remove what retention lets go, and return the names of those backups."""
-    catalog = share.catalog(site.directory)
-    since = time.time() - site.keep_days * 86400
-    gone = retention.expired(catalog.history, catalog.backups.values(), filesystem, keep, since)
-    for name in gone.backups:
-        # What has a backup's name is whole.
-        shutil.rmtree((catalog.directory / name).rename(draft_in(catalog.directory, filesystem)))
-    for timeline, first in gone.logs.items():
-        for path in catalog.logs(timeline):
-            if binlog.number(path.name) < first:
-                path.unlink()
-        folder = catalog.directory / timeline
-        if first == math.inf and folder.is_dir() and not any(folder.iterdir()):
-            folder.rmdir()
-            share.record_of(catalog.directory, timeline).unlink(missing_ok=True)
-    return gone.backups
-
-
 def draft_in(directory: Path, filesystem: str) -> Path:
     """Return where this node works in a backup directory; other clusters may have nodes of its name."""
     return directory / f"{share.PARTIAL}{filesystem[:8]}-{network.gethostname()}"
+
+
+def discard_drafts(directory: Path, filesystem: str) -> None:
+    """Remove what either node has left of a volume's backups and restores. Only the node with the volume may."""
+    for draft in directory.glob(f"{share.PARTIAL}{filesystem[:8]}-*"):
+        shutil.rmtree(draft, ignore_errors=True)
 
 
 def _named(draft: Path, began: float) -> str:

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import contextlib
 import math
+import shlex
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from hadb_core import files
-from hadb_core.backup import commits, continuity, instance, manifest, settings, share, timelines
-from hadb_core.backup.binlog import Position, Segment
+from hadb_core.backup import commits, continuity, instance, loads, manifest, settings, share, timelines
+from hadb_core.backup.binlog import Position, Segment, Statement
 from hadb_core.backup.instance import Instance, Volume
 from hadb_core.backup.settings import Settings
 from hadb_core.backup.timelines import Backup, Timeline, told
 from hadb_core.database import db_binlog, db_config
+from hadb_core.effects import unfinished
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 
@@ -24,7 +26,15 @@ _LIST = "`salt-run hadb.backup test=True` lists what can be restored"
 
 
 class Route(NamedTuple):
-    """A backup, the binlogs to replay on it, and where and when they end; the rest as of a stretch."""
+    """A backup, the binlogs to replay on it, and where and when they end; the rest as of a stretch.
+
+    on_databases
+        Each with its timeline.
+    half_loaded
+        The databases that a restore was loading at its end.
+    stops_early
+        It ends before such a restore, although the last commit was asked for.
+    """
 
     backup: Backup
     segments: list[Segment]
@@ -33,6 +43,9 @@ class Route(NamedTuple):
     through: float
     hole: str = ""
     doubt: commits.Doubt | None = None
+    on_databases: tuple[tuple[str, Statement], ...] = ()
+    half_loaded: Mapping[str, loads.Load] = {}
+    stops_early: bool = False
 
 
 class Window(NamedTuple):
@@ -62,13 +75,22 @@ class Recovery:
         self.history = {**catalog.history, **(here.history if here else {})}
         self.skipped = dict(catalog.unreadable)
 
-    def choose(self, name: str, until: float | str | None, accept: Callable[[Route], object]) -> Route:
+    def choose(
+        self,
+        name: str,
+        until: float | str | None,
+        accept: Callable[[Route], object],
+        intact: Sequence[str] = (),
+    ) -> Route:
         """Return the route to a moment, or through a commit; without either, that of a backup alone.
 
         name
             Of the backup to begin with; default: the newest that leads there.
         accept
             Tries a route. Where it raises ``manifest.Damaged``, an older backup may lead to the same moment.
+        intact
+            Databases that must not be half loaded at its end. While their restore is unfinished, the last commit is
+            the last one before that restore.
 
         Raises Refused where there is none.
         """
@@ -78,8 +100,8 @@ class Recovery:
         if isinstance(until, str):
             routes = self._through(until, name)
         else:
-            routes = self._to(until, name) if until else iter([self._alone(name)])
-        for route in routes:
+            routes = self._to(until, name) if until else iter([self._alone(name, intact)])
+        for route in self._leaving_intact(intact, routes, name, until):
             try:
                 accept(route)
                 return route
@@ -152,8 +174,11 @@ class Recovery:
             return self._route(logs, backup, timeline, LATEST).hole
         return "no backup was made since the binlog was reset"
 
-    def report(self, route: Route, until: float | str | None, warnings: list[str]) -> dict[str, Any]:
-        """Return what every kind of restore answers of its route."""
+    def report(
+        self, route: Route, until: float | str | None, warnings: list[str], databases: Sequence[str] = ()
+    ) -> dict[str, Any]:
+        """Return what every kind of restore answers of its route; ``databases`` if it is only of some."""
+        half = {name: load for name, load in route.half_loaded.items() if name in databases or not databases}
         omissions = self._omissions(route) if until else []
         lacking = f"the binlog lacks the commits that {', '.join(omissions)} left out: that data is as in the backup"
         return {
@@ -162,12 +187,77 @@ class Recovery:
             "through": route.through,
             "latest": not isinstance(until, str) and self.is_live(route) and not omissions,
             "incomplete": bool(omissions),
+            "half_restored": sorted(half),
+            "stops_early": route.stops_early,
             "warnings": [
                 *(f"{name} is skipped: {why}" for name, why in self.skipped.items()),
                 *([lacking] if omissions else []),
+                *(
+                    f"{name} is half restored at that point, so tables or rows are missing"
+                    + (f"; {load.until} stops before that restore" if load.before else "")
+                    for name, load in half.items()
+                ),
                 *warnings,
             ],
         }
+
+    def _leaving_intact(
+        self, databases: Sequence[str], routes: Iterator[Route], name: str, until: float | str | None
+    ) -> Iterator[Route]:
+        """Yield routes with what is half loaded at their end. Raises Refused where one of ``databases`` is."""
+        for route in (one._replace(half_loaded=self._half_loaded(one)) for one in routes):
+            half = {one: load for one, load in route.half_loaded.items() if one in databases}
+            if not half:
+                yield route
+                continue
+            before = next(iter(half.values())).before
+            if until != LATEST or not before or not self._is_repeated(route, databases):
+                raise _refusal_of_half(route, half, until)
+            if isinstance(before, str):
+                # Another timeline may have a commit of that name.
+                on = [timeline for timeline, one in route.on_databases if one.commit.name == before]
+                shorter = self._through(before, name, on[-1:])
+            else:
+                shorter = self._to(before, name)
+            for one in self._leaving_intact(databases, shorter, name, before):
+                yield one._replace(stops_early=True)
+            return
+
+    def _half_loaded(self, route: Route) -> dict[str, loads.Load]:
+        if not route.segments:
+            return loads.recorded(route.backup.about.get("unfinished", {}))
+
+        def order(timeline: str, position: Position | None) -> tuple[float, Position]:
+            return self.history.get(timeline, timelines.by_name(timeline)).began, position or Position(0, 0)
+
+        # The last backup on the way knows best: an operator may have repaired a database by hand before it.
+        end = Timeline("", parent=route.timeline, fork=route.end)
+        on_the_way = timelines.bases(self.history, self.catalog.backups.values(), end, LATEST)
+        base = max([route.backup, *on_the_way], key=lambda one: order(one.timeline, one.position))
+        statements = [
+            one
+            for timeline, one in route.on_databases
+            if order(timeline, Position(one.number, one.commit.end)) > order(base.timeline, base.position)
+        ]
+        live = timelines.ancestry(self.history, self.instance.timeline) if self.instance else ()
+        leads_to_live_data = any(one.name == route.timeline for one in live)
+        last = statements[-1] if statements else None
+        return loads.unfinished(
+            loads.recorded(base.about.get("unfinished", {})),
+            statements,
+            self._live_loads() if leads_to_live_data else {},
+            route.through,
+            last.commit.name if last and (last.number, last.commit.end) == route.end else "",
+        )
+
+    def _live_loads(self) -> dict[str, loads.Load]:
+        return loads.recorded(unfinished.read(self.volume.datadir), unfinished.since(self.volume.datadir))
+
+    def _is_repeated(self, route: Route, databases: Sequence[str]) -> bool:
+        """Return whether one restore has left all these databases half loaded, and nobody has repaired them since."""
+        live = self._live_loads()
+        dumps = {load.dump for name, load in route.half_loaded.items() if name in databases}
+        return len(dumps) == 1 and all(name in live and name in route.half_loaded for name in databases)
 
     def _omissions(self, route: Route) -> list[str]:
         """Return the settings that have kept commits out of the binlogs of a route."""
@@ -209,18 +299,19 @@ class Recovery:
             same_name and backup.about["node"] in self.site.nodes
         )
 
-    def _alone(self, name: str) -> Route:
+    def _alone(self, name: str, intact: Sequence[str]) -> Route:
         found = [self.catalog.backups[name]] if name else self.current(self.origin())
+        found = [one for one in found if one.about.get("unfinished", {}).keys().isdisjoint(intact)] or found
         if not found:
             raise Refused(
                 f"no backup belongs to the database's current timeline{self._skipped()}", f"name one; {_LIST}"
             )
         return Route(found[0], [], found[0].timeline, found[0].position, found[0].copied)
 
-    def _through(self, commit: str, name: str) -> Iterator[Route]:
+    def _through(self, commit: str, name: str, on: Sequence[str] = ()) -> Iterator[Route]:
         backups = [self.catalog.backups[name]] if name else list(self.catalog.backups.values())
         filesystem = self._origin_of(backups[0], LATEST) if name else self.origin()
-        logs, every = continuity.Logs(self.catalog, self.instance), self.timelines_of(filesystem)
+        logs, every = continuity.Logs(self.catalog, self.instance), on or self.timelines_of(filesystem)
         hits = {one: hit for one in sorted(every) if (hit := commits.find(logs.paths(one), commit))}
         if not hits:
             raise Refused(f"no binlog has a commit {commit}{self._skipped()}", _LIST)
@@ -302,7 +393,8 @@ class Recovery:
             began = self.history.get(leg.timeline, timelines.by_name(leg.timeline)).began
             through = max(got.through, backup.copied, began)
             segments = route.segments + got.segments
-            route = Route(backup, segments, leg.timeline, got.end, through, got.hole, got.doubt)
+            on_databases = (*route.on_databases, *((leg.timeline, one) for one in got.on_databases))
+            route = Route(backup, segments, leg.timeline, got.end, through, got.hole, got.doubt, on_databases)
             if got.hole:
                 break
         return route
@@ -315,6 +407,21 @@ def of(run_all: RunAll, directory: str, datadir: str, *, note: bool) -> Recovery
     """Read a backup directory and a data directory; ``note`` as for ``instance.look``."""
     catalog, volume = share.catalog(directory), instance.stopped(run_all, datadir)
     return Recovery(catalog, settings.read(), volume, instance.look(volume, catalog, note=note))
+
+
+def _refusal_of_half(route: Route, half: Mapping[str, loads.Load], until: float | str | None) -> Refused:
+    names, first = ", ".join(half), next(iter(half.values()))
+    if not until:
+        found = f"backup {route.backup.name} was made while {names} was half restored"
+        return Refused(found, f"name an earlier one; {_LIST}")
+    same = shlex.quote(",".join(name for name, load in half.items() if load.dump == first.dump))
+    command = f"`salt-run hadb.restore database={same} {first.until} replace=True`"
+    by_hand = "; if you have repaired it by hand, run `salt-run hadb.backup` first" if until == LATEST else ""
+    return Refused(
+        f"an earlier restore of {names} has not finished at that point, so tables or rows are missing",
+        (f"{command} restores what was there before it" if first.before else f"go further back; {_LIST}")
+        + by_hand,
+    )
 
 
 def _nearest(route: Route) -> str:

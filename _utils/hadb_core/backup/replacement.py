@@ -5,9 +5,10 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable
 from pathlib import Path
+from typing import Any
 
 from hadb_core import files
-from hadb_core.backup import dumps, progress, room, safety, single, staging, trial
+from hadb_core.backup import census, dumps, loads, progress, room, safety, single, staging, trial
 from hadb_core.effects import db_client, unfinished
 from hadb_core.errors import CommandFailed, HadbError, Refused, reason
 from hadb_core.process import RunAll
@@ -26,12 +27,17 @@ def peak(new: dumps.Cost, old: dumps.Cost, freed: int) -> int:
 
 def way_back(old: str | Path) -> str:
     """Return how an operator undoes a restore."""
+    if not old:
+        return "no dump has the old data"
     what = "that incomplete" if str(old).endswith(safety.INCOMPLETE) else "the old"
     return f"{unfinished.undo_command(old)} brings {what} data back"
 
 
 class Replacement:
-    """Of some databases of the live server; ``warnings`` says what failed without failing it."""
+    """Of some databases of the live server.
+
+    ``warnings`` says what failed without failing it, and ``contents`` what came of it, as ``census.compared`` does.
+    """
 
     def __init__(self, run_all: RunAll, socket: str, databases: Iterable[str]) -> None:
         self._run_all, self._socket, self._databases = run_all, socket, list(databases)
@@ -44,6 +50,7 @@ class Replacement:
         self._volume = room.Disk(Path(db_client.datadir(run_all, socket)), staging.GROW_VOLUME)
         self._unfinished = unfinished.read(self._volume.path)
         self.warnings: list[str] = []
+        self.contents: dict[str, dict[str, Any]] = {}
 
     def estimate(self, new: dumps.Cost) -> None:
         """Warn, in a dry run, where the volume seems too small."""
@@ -62,41 +69,50 @@ class Replacement:
         After a failure it loads that file. Raises HadbError, with the command for it where that fails too.
         """
         earlier = self._earlier_dump(dump)
+        is_half = earlier is not None
         self._require_room(dump.cost)
         self._refuse_locked()
         tell(f"Saving the old data of {self._names}")
         saved = safety.draft(self._socket, self._databases, self._live, scratch)
-        if not earlier and not allow_damaged:
+        if not is_half and not allow_damaged:
             safety.refuse_incomplete(saved)
-        self._require_room(dump.cost, dumps.NO_COST if earlier else saved.cost)
-        is_whole = not saved.faults and not earlier
+        self._require_room(dump.cost, dumps.NO_COST if is_half else saved.cost)
+        is_whole = not saved.faults and not is_half
         name = safety.keep(self._run_all, saved, scratch.parent, self._live.values(), is_whole)
         saved = dataclasses.replace(saved, path=name)
         self.warnings += filter(None, [safety.shortcoming(saved)])
-        old = earlier or str(saved.path)
+        old = str(saved.path) if earlier is None else earlier
+        before = census.take(self._run_all, self._socket, self._databases)
         self._refuse_locked()
         unfinished.write(self._volume.path, self._unfinished | dict.fromkeys(self._databases, old))
         tell(f"Loading {self._names}; {way_back(old)}")
         try:
+            marks = (loads.beginning(name, name in self._live, old) for name in self._databases)
+            dumps.execute(self._socket, "".join(marks))
             self._load(dump)
         except (HadbError, OSError) as error:
-            raise self._failure(error, old, None if earlier else saved) from None
-        if not self._live and not earlier:
+            raise self._failure(error, old, None if is_half else saved) from None
+        self.contents = census.compared(before, census.take(self._run_all, self._socket, self._databases))
+        if not self._live and not is_half and not safety.is_half_loaded(dump):
             saved.path.unlink()
             return ""
-        return str(saved.path) if old == str(dump.path) else old
+        return str(saved.path) if old in ("", str(dump.path)) else old
 
-    def _earlier_dump(self, dump: dumps.Dump) -> str:
-        """Return the way back of an unfinished restore of these databases, which stays the way back."""
-        earlier = {self._unfinished.get(name, "") for name in self._databases}
+    def _earlier_dump(self, dump: dumps.Dump) -> str | None:
+        """Return the way back of an unfinished restore of these databases, which stays the way back.
+
+        ``None`` where there is no such restore, ``""`` where it has no dump.
+        """
+        earlier = {self._unfinished.get(name) for name in self._databases}
         if str(dump.path) in earlier:
             return str(dump.path)
         # No one dump would have the old data of all of them.
         if len(earlier) > 1:
-            names = [name for name, old in self._unfinished.items() if old == max(earlier)]
+            last = max(old or "" for old in earlier)
+            names = [name for name, old in self._unfinished.items() if old == last]
             raise Refused(
                 f"an earlier restore of {', '.join(names)} has not finished",
-                f"first restore that alone, or {way_back(max(earlier))}",
+                "first restore that alone" + (f", or {way_back(last)}" if last else ""),
             )
         return earlier.pop()
 
@@ -105,6 +121,10 @@ class Replacement:
             self.warnings.append(
                 f"views are left out, because they need what is not there: {', '.join(skipped)}"
             )
+        if safety.is_half_loaded(dump):
+            return
+        there = single.folders(self._run_all, self._socket)
+        dumps.execute(self._socket, "".join(loads.end(name, name in there) for name in self._databases))
         # A dump of release 1.1 lacks the databases that its restore added, and is no way back for them.
         left = {
             name: "" if old == str(dump.path) else old
@@ -126,9 +146,8 @@ class Replacement:
                 )
                 return HadbError(f"{self._names} was not restored: {error}. {outcome}")
         first = f"{error.remedy}; then " if isinstance(error, room.Full) else ""
-        return Refused(
-            f"{self._names} is half restored: {reason(error)}", f"{first}restore it again, or {way_back(old)}"
-        )
+        undo = f", or {way_back(old)}" if old else ""
+        return Refused(f"{self._names} is half restored: {reason(error)}", f"{first}restore it again{undo}")
 
     def _require_room(self, new: dumps.Cost, old: dumps.Cost = dumps.NO_COST) -> None:
         (server,) = db_client.query(

@@ -6,6 +6,7 @@ import os
 import re
 import time
 from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
 from hadb_core import untrusted
@@ -61,15 +62,18 @@ class Replay:
 
     copy
         Its data directory.
+    archive
+        Where the volume's binlogs are archived. One may be purged from the volume before its turn has come.
     """
 
-    def __init__(self, run_all: RunAll, copy: room.Disk, tell: progress.Tell) -> None:
-        self._run_all, self._copy, self._tell = run_all, copy, tell
+    def __init__(self, run_all: RunAll, copy: room.Disk, archive: Path, tell: progress.Tell) -> None:
+        self._run_all, self._copy, self._archive, self._tell = run_all, copy, archive, tell
         self._sql = _DIALECTS[trial.flavour()]
         self._relay_log = copy.path / f"{self._sql.relay_log}.000001"
         self._applied: list[Segment] = []
         self._events: dict[events.Event, str] | None = None
         self._position = ""
+        self._disabling: dict[Segment, list[str]] = {}
 
     def apply(self, segments: Sequence[Segment]) -> None:
         """Apply binlogs. Raises Refused with the commit that fails, and before the disk is full."""
@@ -78,8 +82,12 @@ class Replay:
             if self._events is None:
                 self._begin()
             with room.watched([self._copy], trial.discard):
-                self._play(segment, meter)
+                self._play(self._located(segment), meter)
             self._applied.append(segment)
+        # This reads all binlogs again, so it is not left to `finish`, which may run in the downtime.
+        if self._events is not None and events.disabled_by_replay(self._run_all, self._events):
+            unread = [one for one in self._applied if one not in self._disabling]
+            self._disabling |= {one: events.disabling(self._located(one)) for one in unread}
 
     def finish(self) -> list[str]:
         """Remove what would show that the server has been a replica, and return warnings."""
@@ -90,7 +98,11 @@ class Replay:
             self._execute(f"SET GLOBAL gtid_slave_pos = {db_sql.text(self._position)}")
         for path in self._copy.path.glob(f"{trial.RELAY_LOG}*"):
             path.unlink()
-        return events.enable_again(self._run_all, self._events, self._applied)
+        doubts = [text for texts in self._disabling.values() for text in texts]
+        return events.enable_again(self._run_all, self._events, doubts)
+
+    def _located(self, segment: Segment) -> Segment:
+        return segment if segment.path.exists() else segment._replace(path=self._archive / segment.path.name)
 
     def _begin(self) -> None:
         sql, self._events = self._sql, events.statuses(self._run_all)
@@ -112,6 +124,7 @@ class Replay:
             status = self._run("IDEMPOTENT", int(status["Relay_Log_Pos"]), end, meter)
         error = self._error(status)
         reached = int(status["Relay_Log_Pos"]) if status["Relay_Log_File"] == self._relay_log.name else end
+        segment = self._located(segment)
         # MySQL's position may lag behind the commit that has failed, and passes no event that follows the last one.
         named = re.search(r"end_log_pos (\d+)", error)
         rest = (
@@ -131,7 +144,7 @@ class Replay:
             for offset in range(segment.start, segment.end, _CHUNK):
                 size = min(_CHUNK, segment.end - offset)
                 # Closed before the write: a share that hangs must not keep a file of the volume open.
-                with untrusted.opened(segment.path) as log:
+                with untrusted.opened(self._located(segment).path) as log:
                     data = os.pread(log.fileno(), size, offset) if binlog.head_of(log) == head else b""
                 if len(data) != size:
                     raise HadbError(f"{segment.path} has changed while it was replayed")
@@ -176,7 +189,7 @@ class Replay:
     def _failure(self, segment: Segment, failed: Commit, error: str) -> Refused:
         statements = "; ".join(binlog.statements(Segment(segment.path, failed.start, failed.end)))
         shown = _SECRET.sub(r"\1 (hidden)", " ".join(statements.split()))[:_SHOWN]
-        last = commits.last([*self._applied, segment._replace(end=failed.start)])
+        last = commits.last([*map(self._located, self._applied), segment._replace(end=failed.start)])
         return Refused(
             f"the replay fails at commit {failed.name} of {told(failed.time)}{shown and f', `{shown}`'}: {error}",
             f"until={last.name} has all before it, up to {told(last.time)}"

@@ -7,7 +7,7 @@ needs stays, also on a timeline that a restore has abandoned. Another volume's f
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
 from hadb_core.backup import timelines
@@ -21,16 +21,29 @@ class Expired(NamedTuple):
     logs: dict[str, float]
 
 
-def expired(history: History, backups: Iterable[Backup], filesystem: str, keep: int, since: float) -> Expired:
-    """Return what a volume does not need for its ``keep`` newest backups, nor for any moment from ``since`` on."""
+def expired(
+    history: History,
+    backups: Iterable[Backup],
+    filesystem: str,
+    keep: int,
+    since: float,
+    doubtful: Collection[str] = (),
+) -> Expired:
+    """Return what a volume does not need for its ``keep`` newest backups, nor for any moment from ``since`` on.
+
+    doubtful
+        The names of backups that cannot take the place of an older one.
+    """
     every = sorted(backups, key=lambda one: one.copied)
     own = [one for one in every if one.filesystem == filesystem]
-    start = min([since, *(one.copied for one in own[-keep:])])
+    good = [one for one in every if one.name not in doubtful]
+    newest = [one for one in good if one.filesystem == filesystem][-keep:]
+    start = min([since, *(one.copied for one in newest or own)])
     kept = {one.name for one in own if one.copied >= start}
     lines = timelines.seen(history, filesystem, math.inf)
     for timeline in lines:
         kept.update(
-            one.name for one in timelines.bases(history, every, timeline, max(start, timeline.began))[:1]
+            one.name for one in timelines.bases(history, good, timeline, max(start, timeline.began))[:1]
         )
         if timeline.began <= start:
             break

@@ -7,7 +7,7 @@ import os
 import shutil
 import subprocess
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -30,10 +30,15 @@ class Disk(NamedTuple):
     path: Path
     remedy: str = "free space there"
 
-    def require(self, needed: int = 0) -> None:
-        """Raise :class:`Full` unless so many bytes fit beside the reserve."""
-        total, _, free = shutil.disk_usage(files.nearest(self.path))
-        reserve = max(_LEAST_RESERVE, min(total // 20, _MOST_RESERVE))
+    def spare(self) -> int:
+        """Return how many bytes fit beside the reserve."""
+        free, reserve = self._free_and_reserve()
+        return max(0, free - reserve)
+
+    def require(self, needed: int = 0, *, is_urgent: bool = False) -> None:
+        """Raise :class:`Full` unless so many bytes fit beside the reserve. An urgent write may take half of that."""
+        free, reserve = self._free_and_reserve()
+        reserve //= 2 if is_urgent else 1
         if free < needed + reserve:
             raise Full(
                 f"{self.path} has {free >> 20} MiB free, and {(needed + reserve) >> 20} MiB are needed, "
@@ -41,14 +46,18 @@ class Disk(NamedTuple):
                 self.remedy,
             )
 
+    def _free_and_reserve(self) -> tuple[int, int]:
+        total, _, free = shutil.disk_usage(files.nearest(self.path))
+        return free, max(_LEAST_RESERVE, min(total // 20, _MOST_RESERVE))
 
-def length(folder: Path) -> int:
+
+def length(folder: Path, without: Collection[Path] = ()) -> int:
     """Return the bytes that a copy of a directory takes. Its files may take fewer: holes, or a compressing share."""
     total = 0
     for place, _, names in os.walk(folder):
-        for name in names:
+        for path in (Path(place, name) for name in names):
             with contextlib.suppress(FileNotFoundError):
-                total += Path(place, name).lstat().st_size
+                total += 0 if path in without else path.lstat().st_size
     return total
 
 

@@ -53,6 +53,11 @@ def keep(run_all: RunAll, dump: dumps.Dump, directory: Path, folders: Iterable[P
     return target
 
 
+def is_half_loaded(dump: dumps.Dump) -> bool:
+    """Return whether a safety dump has what an unfinished restore had left."""
+    return dump.path.name.endswith(INCOMPLETE) and not dump.faults
+
+
 def shortcoming(dump: dumps.Dump) -> str:
     """Return why a safety dump lacks data, ``""`` where it is whole."""
     # Up to release 1.1 only this directory told of faults.
@@ -61,7 +66,7 @@ def shortcoming(dump: dumps.Dump) -> str:
         return f"{dump.path} lacks what could not be read ({unread}); the old files are in {copies}"
     if dump.faults:
         return f"{dump.path} lacks what could not be read ({dump.faults})"
-    if dump.path.name.endswith(INCOMPLETE):
+    if is_half_loaded(dump):
         return f"{dump.path} has what an unfinished restore had left"
     return "" if dump.has_end else f"{dump.path} is cut off"
 

@@ -1,25 +1,31 @@
 """``hadb-log.service``: on the active node archives the binlogs, and tells the cluster what could be restored.
 
-One thread uses the share and may hang with it. The other one reports.
+Two threads use the share and may hang with it: the archiver and the caretaker. The third one reports.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import functools
+import sys
 import time
 
 from hadb_core import notices
 from hadb_core.backup import (
     archive,
     attempts,
+    caretaker,
+    commits,
     health,
     instance,
+    making,
     offsite,
     omissions,
     recovery,
+    room,
     settings,
     share,
+    timelines,
 )
 from hadb_core.checks import listing
 from hadb_core.effects import daemon, places
@@ -28,7 +34,7 @@ from hadb_core.process import directly
 
 _TICK = 1  # s
 _REPUBLISH = 10  # s; Pacemaker forgets attributes when it restarts
-_HOLE = 10  # s between two looks at a hole, and at the copy off the site
+_GLANCE = 10  # s between two looks at a hole, the list of backups, free space, and the copy off the site
 _SURVEY = 300  # s between two looks at the whole backup directory
 
 
@@ -62,9 +68,14 @@ class Watch:
         known.failure, known.unlogged = attempt.get("error", ""), site.log and not volume.basename
         is_archived = site.log and bool(volume.basename)
         known.omissions = tuple(omissions.of_server(directly, site.socket)) if is_archived else ()
-        catalog = share.catalog(site.directory)
+        catalog, needed = share.catalog(site.directory), making.size_of(volume)
+        names = {name for name in (*catalog.backups, *catalog.unreadable) if timelines.STAMP.fullmatch(name)}
         archiver, surveyed = archive.Archiver(directly, catalog.directory, site.socket), ""
         for tick in range(_SURVEY // _TICK):
+            is_glance = tick % _GLANCE == 0
+            # Somebody has removed or fetched backups.
+            if is_glance and share.backup_names(catalog.directory) != names:
+                return
             here = instance.look(volume, catalog)
             if server != places.socket_made(site.socket) or attempt != attempts.last(volume.datadir):
                 return
@@ -75,10 +86,13 @@ class Watch:
                 archiver.catch_up(here, known.omissions)
             known.through, known.error = here.at, ""
             # A restore archives the end of the old timeline only after the new one has begun.
-            if surveyed != here.timeline.name or (known.hole and tick % _HOLE == 0):
+            if surveyed != here.timeline.name or (known.hole and is_glance):
                 surveyed = here.timeline.name
                 self._survey(here, known)
-            if site.offsite_every and tick % _HOLE == 0:
+            # A backup that is under way has taken its room, and will give that of an older one back.
+            if is_glance and "process" not in attempt:
+                known.spare, known.needed = room.Disk(catalog.directory).spare(), needed
+            if site.offsite_every and is_glance:
                 known.offsite = offsite.last(catalog.directory, volume.filesystem)
             time.sleep(_TICK)
 
@@ -88,7 +102,9 @@ class Watch:
         able = recovery.Recovery(
             share.catalog(self._site.directory), self._site, here.volume, here._replace(logs=[])
         )
-        known.made = max((one.copied for one in able.current(filesystem)), default=0)
+        # A backup that a wrong clock has dated in the future must not hide that no others are made.
+        made = [one.copied for one in able.current(filesystem)]
+        known.made = max([one for one in made if one <= time.time() + commits.SLACK] or made, default=0)
         known.hole = able.hole(here.timeline) if self._site.log else ""
 
 
@@ -103,10 +119,10 @@ def gauges(known: health.Health | None, now: float) -> daemon.Gauges:
 
 
 def main() -> None:
-    """Report once a second."""
+    """Report once a second. The argument is ``hadb:backup:at``, a key that 1.2 would refuse in the settings."""
     site, reporter, before = settings.read(), daemon.Reporter("hadb-backup.prom"), ""
-    watch = Watch(site)
-    for second, _ in enumerate(daemon.seconds(watch.run)):
+    watch, care = Watch(site), caretaker.Caretaker(site, at="".join(sys.argv[1:2]))
+    for second, _ in enumerate(daemon.seconds(watch.run, care.run)):
         if second % _REPUBLISH == 0:
             reporter.forget()
         known, now = watch.health and dataclasses.replace(watch.health), time.time()

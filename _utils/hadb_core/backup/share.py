@@ -63,6 +63,11 @@ def catalog(directory: str | Path) -> Catalog:
     return found
 
 
+def backup_names(directory: Path) -> set[str]:
+    """Return the names of the backups in a directory, without reading them."""
+    return {path.name for path in _entries(directory) if timelines.STAMP.fullmatch(path.name)}
+
+
 def record_of(directory: Path, timeline: str) -> Path:
     """Return the file of a timeline's history and :class:`Archived`."""
     # Beside its directory: the release of format 1 takes all that is in there for a binlog.

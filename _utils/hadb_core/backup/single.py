@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from hadb_core.backup import dumps, manifest, room, trial
-from hadb_core.backup.timelines import Backup
 from hadb_core.effects import db_client
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll
@@ -47,15 +46,6 @@ def refuse_absent(source: str, databases: Sequence[str], there: Collection[str])
         raise Refused(
             f"{source} holds no tables of a database {', '.join(absent)}",
             f"name one that it has: {', '.join(sorted(there))}" if there else "name another backup",
-        )
-
-
-def refuse_half_loaded(backup: Backup, databases: Sequence[str]) -> None:
-    """Raise Refused where a backup was made while a restore of these databases was unfinished."""
-    if half := [name for name in databases if name in backup.about.get("unfinished", ())]:
-        raise Refused(
-            f"backup {backup.name} was made while {', '.join(half)} was half restored",
-            "name an earlier one; `salt-run hadb.backup test=True` lists them",
         )
 
 

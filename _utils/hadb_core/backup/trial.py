@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import re
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
@@ -93,6 +95,13 @@ _ALONE_OF: Mapping[str, tuple[str, ...]] = {
         "--loose-sha256-password-auto-generate-rsa-keys=OFF",
     ),
 }
+# With these MariaDB and MySQL write all changed pages, as fast as the disk takes them.
+_EAGER = (
+    "SET GLOBAL innodb_io_capacity_max = 1000000, innodb_io_capacity = 1000000,"
+    " innodb_max_dirty_pages_pct_lwm = 0, innodb_max_dirty_pages_pct = 0;\n"
+)
+_DIRTY, _FEW_PAGES = "Innodb_buffer_pool_pages_dirty", 1000
+_FLUSH_INTERVAL = 1.5  # s; the page cleaner wakes once a second
 _REDO = {"mariadb": "--innodb-log-file-size", "mysql": "--innodb-redo-log-capacity"}
 
 
@@ -157,6 +166,15 @@ def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Seq
         log = (files.read(private.log) or "it wrote no log").splitlines()
         said = [line.partition("[ERROR] ")[2] for line in log if "[ERROR] " in line] or log[-5:]
         raise manifest.Damaged(f"no server starts from it: {manifest.some(said)}") from None
+
+
+def write_back(run_all: RunAll) -> None:
+    """Have the server write its changed pages from here on at once, and wait for that. Its shutdown is then short."""
+    db_client.execute(run_all, _EAGER, SOCKET)
+    before = math.inf
+    while _FEW_PAGES < (dirty := int(db_client.status(run_all, _DIRTY, SOCKET) or 0)) < before:
+        before = dirty
+        time.sleep(_FLUSH_INTERVAL)
 
 
 def end() -> None:

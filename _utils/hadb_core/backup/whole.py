@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.backup import (
     archive,
     binlog,
+    census,
     continuity,
     events,
     exchange,
@@ -33,6 +36,12 @@ from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, run
 
 UNDO = "`salt-run hadb.restore undo=True`"
+# In the data that an undo brings back, until that command has ended. Run again, it would undo itself.
+_UNDOING = ".hadb-undoing"
+# Seconds that a round of catching up may take for the next one to be in the downtime; the second where rounds
+# have stopped getting shorter.
+_SHORT_ROUND, _TOLERABLE_ROUND = 2, 20
+_FUTILE_ROUNDS = 5
 
 
 class Restore:
@@ -71,16 +80,22 @@ class Restore:
             yield
 
     def finish(self, route: Route, until: float | None, user: str) -> dict[str, Any]:
-        """Put the staged copy in the place of the live data; return ``old``, ``downtime`` and ``through``."""
+        """Put the staged copy in the place of the live data.
+
+        Returns ``old``, ``downtime``, ``through`` and ``contents``.
+        """
         follows = until is not None and until > route.through and self._able.is_live(route)
         about = route.backup.about
+        # No copy off the site has the safety dumps.
+        paths = {name: self._directory / load.dump for name, load in route.half_loaded.items()}
+        dumps = {name: str(path) if path.is_file() else "" for name, path in paths.items()}
 
         def complete() -> Timeline:
             nonlocal route
-            route = self._caught_up(route, until or LATEST) if follows else route
+            route = self._caught_up(route, until or LATEST, is_down=True) if follows else route
             self._domains = gtids.domains(self._run_all, self._draft)
             self.warnings += [*self._replay.finish(), *events.disable_overdue(self._run_all)]
-            self._pass_on_unfinished(route)
+            self._pass_on_unfinished(dumps)
             if db_facts.flavour(about["server"]) == "mysql":
                 gtids.renew_mysql(self._run_all, self._draft)
             trial.end()
@@ -91,29 +106,73 @@ class Restore:
             run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
             return Timeline("", parent=route.timeline, fork=route.end, backup=route.backup.name)
 
-        # Only what clients commit in the last moment is left for the downtime.
-        route = self._caught_up(route, until or LATEST) if follows else route
-        run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
         early = None if follows else complete()
+        before = self._census()
+        route = self._closed_in(route, until or LATEST) if follows else route
         try:
             done = self._exchange(self._volume._replace(datadir=self._draft), lambda: early or complete())
         except exchange.NoStart as error:
             raise HadbError(f"{error}. {self._rolled_back()}") from None
-        return {**done, "through": route.through}
+        return {**done, "through": route.through, "contents": census.compared(before, self._census())}
 
     def put_aside(self) -> Instance:
         """Return the instance that the last restore has replaced. Raises Refused where it is gone."""
-        datadir, here = self._volume.datadir, self._look()
-        stamp = timelines.NAME.sub(r"\2", here.timeline.name) if here and here.timeline.parent else "*"
-        for path in sorted(datadir.parent.glob(f"{datadir.name}.before-{stamp}"))[-1:]:
-            if found := instance.look(self._volume._replace(datadir=path), share.Catalog(Path()), note=False):
-                return found
-        raise Refused(
-            f"{datadir}.before-{stamp} holds no database", "restore a backup: `salt-run hadb.restore`"
-        )
+        pattern = self._place_of_replaced(self._look())
+        if not (found := self._instance_in(pattern)):
+            raise Refused(f"{pattern} holds no database", "restore a backup: `salt-run hadb.restore`")
+        # A restore that was interrupted and repeated has put its own first result aside, which never served.
+        while found.timeline.backup and not found.logs:
+            if not (earlier := self._instance_in(self._place_of_replaced(found))):
+                break
+            found = earlier
+        return found
+
+    def is_undoing(self) -> bool:
+        """Return whether the data in place is that of an undo which was interrupted."""
+        return os.path.lexists(self._volume.datadir / _UNDOING)
 
     def undo(self, before: Instance) -> dict[str, Any]:
-        """Put what :meth:`put_aside` has found back in place; return ``old`` and ``downtime``."""
+        """Put what :meth:`put_aside` has found back in place; return ``old``, ``downtime`` and ``contents``."""
+        counted = self._census()
+        untrusted.touch(before.volume.datadir / _UNDOING)
+        with self._ending_undo():
+            done = self._put_back(before)
+            return {**done, "contents": census.compared(counted, self._census())}
+
+    def finish_undo(self) -> dict[str, Any]:
+        """Start the server on the data that an interrupted undo has put in place; return ``old`` and ``contents``."""
+        with self._ending_undo():
+            self._server.start()
+            self.warnings.append(
+                f"this has finished an undo that was interrupted; {UNDO} again would undo it"
+            )
+            here = self._look()
+            if replaced := self._instance_in(self._place_of_replaced(here)):
+                self._archive(replaced._replace(at=here.timeline.began) if here else replaced)
+            old = str(self._place_of_replaced(here))
+            return {"old": old, "contents": census.compared(None, self._census())}
+
+    @contextlib.contextmanager
+    def _ending_undo(self) -> Iterator[None]:
+        """After an undo whose data does not start, the next one has to go back."""
+        try:
+            yield
+        except HadbError:
+            (self._volume.datadir / _UNDOING).unlink(missing_ok=True)
+            raise
+        (self._volume.datadir / _UNDOING).unlink(missing_ok=True)
+
+    def _place_of_replaced(self, by: Instance | None) -> Path:
+        """Return where the data is that an instance has replaced; a pattern where that is not recorded."""
+        stamp = timelines.NAME.sub(r"\2", by.timeline.name) if by and by.timeline.parent else "*"
+        return Path(f"{self._volume.datadir}.before-{stamp}")
+
+    def _instance_in(self, pattern: Path) -> Instance | None:
+        for path in sorted(pattern.parent.glob(pattern.name))[-1:]:
+            return instance.look(self._volume._replace(datadir=path), share.Catalog(Path()), note=False)
+        return None
+
+    def _put_back(self, before: Instance) -> dict[str, Any]:
         own = [path for path in before.logs if path.is_relative_to(before.volume.datadir)]
         end = binlog.Position(binlog.number(own[-1].name), binlog.glance(own[-1]).end) if own else None
         datadir, here = self._volume.datadir, self._look()
@@ -122,14 +181,10 @@ class Restore:
         self._archive(_moved(before, datadir, here.timeline.began if here else before.at))
         return done
 
-    def _pass_on_unfinished(self, route: Route) -> None:
+    def _pass_on_unfinished(self, dumps: dict[str, str]) -> None:
         """Have the restored data say so if it is of a time when databases were half loaded."""
-        datadir = self._volume.datadir
-        half = {} if route.segments else route.backup.about.get("unfinished", {})
-        if route.through >= unfinished.since(datadir):
-            half = half | unfinished.read(datadir)
-        unfinished.write(self._draft, half)
-        self.warnings += map(str, unfinished.findings(half))
+        unfinished.write(self._draft, dumps)
+        self.warnings += map(str, unfinished.findings(dumps))
 
     def _rolled_back(self) -> str:
         here = self._look()
@@ -139,9 +194,8 @@ class Restore:
             return "There is no old data to go back to"
         with contextlib.suppress(HadbError, OSError):
             self._server.settle()
-            return (
-                f"The old data is serving again; the restored data is in {self.undo(self.put_aside())['old']}"
-            )
+            undone = self._put_back(self.put_aside())
+            return f"The old data is serving again; the restored data is in {undone['old']}"
         return f"What to do: {UNDO} brings the old data back"
 
     def _exchange(self, new: instance.Volume, ready: Callable[[], Timeline]) -> dict[str, Any]:
@@ -158,13 +212,35 @@ class Restore:
         self._archive(self._look())
         return {"old": str(old), "downtime": self._server.downtime}
 
-    def _caught_up(self, route: Route, until: float) -> Route:
+    def _closed_in(self, route: Route, until: float) -> Route:
+        """Catch up in rounds, until only what clients commit in the last moment is left for the downtime."""
+        shortest, futile = float("inf"), 0
+        while futile < _FUTILE_ROUNDS:
+            began = time.monotonic()
+            route = self._caught_up(route, until, is_down=False)
+            trial.write_back(self._run_all)
+            run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
+            took = time.monotonic() - began
+            futile = 0 if took < 0.9 * shortest else futile + 1
+            if took <= (_TOLERABLE_ROUND if futile else _SHORT_ROUND):
+                return route
+            shortest = min(shortest, took)
+            self._tell(f"Replaying the commits of the last {took:.0f} s")
+        raise Refused(
+            f"clients commit faster than the replay catches up, which is {took:.0f} s behind; nothing was restored",
+            "stop the busiest clients, then restore again",
+        )
+
+    def _caught_up(self, route: Route, until: float, is_down: bool) -> Route:
         """Replay what clients have committed since a route was found."""
         here = self._look()
         if not here or here.timeline.name != route.timeline or not route.end:
             raise HadbError("the database has moved, or its binlog was reset; nothing was restored")
-        nowhere = share.Catalog(self._draft / "no archive")
-        more = continuity.Logs(nowhere, here).follow(timelines.Leg(route.timeline, route.end, None), until)
+        # The share may hang, so in the downtime it is only used for a binlog that has just been purged.
+        is_on_volume = any(binlog.number(path.name) == route.end.number for path in here.logs)
+        archived = share.Catalog(self._draft / "no archive" if is_down and is_on_volume else self._directory)
+        leg = timelines.Leg(route.timeline, route.end, None)
+        more = continuity.Logs(archived, here).follow(leg, until, resumes=True)
         if more.hole:
             raise Refused(f"the last commits cannot be replayed: {more.hole}", "restore again")
         self._replay.apply(more.segments)
@@ -179,6 +255,9 @@ class Restore:
                 archiver.catch_up(what if site.log else what._replace(logs=[]))
         except (HadbError, OSError) as error:
             self.warnings.append(f"the last binlogs are not archived: {error}")
+
+    def _census(self) -> census.Census | None:
+        return census.take(self._run_all, self._server.socket)
 
     def _look(self) -> Instance | None:
         return instance.look(self._volume, self._able.catalog, note=False)

@@ -9,7 +9,7 @@ from typing import Any
 
 from hadb_core import files, resources, timeouts
 from hadb_core.checks.node import Node
-from hadb_core.effects import block, places, transport
+from hadb_core.effects import block, places, reserve_file, transport
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.findings import Finding, finding
 from hadb_core.process import ANY_ANSWER, run
@@ -57,6 +57,14 @@ def space(node: Node) -> Iterator[Finding]:
     """The node's own disk and the volume have free space."""
     for place in _space(node):
         yield from storage_ready.crowded(place, node.mount_point)
+
+
+def room_for_writes(node: Node) -> Iterator[Finding]:
+    """The volume is not full. This asks no server, because one may hang with it."""
+    if node.has_volume() and places.mounted(node.mount_point):
+        reserve = reserve_file.path_of(Path(node.database["datadir"]))
+        free = files.room(node.mount_point)
+        yield from storage_ready.exhausted(node.mount_point, free, str(reserve) if reserve.exists() else "")
 
 
 def root_filesystem(node: Node) -> Iterator[Finding]:

@@ -57,6 +57,7 @@ CHECKS = (
     Check("storage-stalled", DOWN, BOTH, By.PROBES),
     Check("network-lost", DOWN, BOTH, By.PROBES),
     Check("network-lost", DOWN, PASSIVE, 5, network.interfaces),
+    Check("volume-full", DOWN, ACTIVE, 5, storage.room_for_writes),
     Check("server-silent", DOWN, ACTIVE, By.PROBES),
     Check("commits-stalled", DOWN, ACTIVE, By.PROBES),
     # Pacemaker would not fail over.
@@ -90,7 +91,6 @@ CHECKS = (
     Check("apparmor", ERROR, BOTH, 5, server.apparmor),
     Check("key-differs", ERROR, PASSIVE, 10, server.shared_files),
     # The service is impaired.
-    Check("volume-full", WARNING, ACTIVE, By.PROBES),
     Check("restore-unfinished", WARNING, ACTIVE, 5, server.restore),
     Check("writes-blocked", WARNING, ACTIVE, By.PROBES),
     Check("connections-full", WARNING, ACTIVE, By.PROBES),
@@ -146,12 +146,14 @@ CHECKS = (
     Check("offsite-late", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-check", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-prune", WARNING, ACTIVE, By.ARCHIVER),
+    Check("share-filling", WARNING, ACTIVE, By.ARCHIVER),
     # A site may have chosen these, so they must not keep its status at WARNING.
     Check("single-path", WARNING, BOTH, By.VERIFY, storage.paths),
     Check("delay-below-pill", WARNING, ACTIVE, By.VERIFY, sbd.safety),
     Check("operation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("reservation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("buffer-pool-small", WARNING, ACTIVE, By.VERIFY, server.buffer_pool),
+    Check("redo-log-small", WARNING, ACTIVE, By.VERIFY, server.redo_log),
     Check("multipath-overruled", WARNING, BOTH, By.VERIFY, host.multipath),
     Check("lvm-old", WARNING, BOTH, By.VERIFY, host.lvm),
     Check("updates-waiting", WARNING, BOTH, By.VERIFY, host.updates),

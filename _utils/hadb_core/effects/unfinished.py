@@ -17,7 +17,7 @@ _DUMP = re.compile(r".*/[\w.%~-]+\.sql", re.ASCII)
 
 
 def read(datadir: Path) -> dict[str, str]:
-    """Return for each half loaded database the dump that undoes that; release 1.1 had none for a new database."""
+    """Return for each half loaded database the dump that undoes that, or ``""`` where there is none."""
     recorded = untrusted.strings(datadir / _RECORD)
     return {name: dump if _DUMP.fullmatch(dump) else "" for name, dump in recorded.items()}
 
@@ -50,7 +50,8 @@ def findings(dumps: Mapping[str, str]) -> Iterator[Finding]:
         remedy = (
             f"{undo_command(dump)} brings the old data back"
             if dump
-            else f"`salt-run hadb.restore database={shlex.quote(','.join(names))} replace=True` finishes it"
+            else f"`salt-run hadb.restore database={shlex.quote(','.join(names))} until=now replace=True`"
+            " brings the old data back; without `until`, that of the newest backup"
         )
         yield finding(
             "restore-unfinished",

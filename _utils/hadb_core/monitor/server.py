@@ -7,7 +7,7 @@ import re
 import time
 from pathlib import Path
 
-from hadb_core import files, untrusted
+from hadb_core import untrusted
 from hadb_core.database import db_facts, db_paths
 from hadb_core.effects import server_paths
 from hadb_core.errors import CommandFailed, HadbError
@@ -22,7 +22,6 @@ _INTERVAL = 2  # s
 _FIRST_DUMP = 60  # s after the start
 # A dump walks the whole buffer pool under its mutex, so a larger pool is dumped less often.
 _DUMP_INTERVAL, _LONGEST_DUMP_INTERVAL, _DUMP_BYTES = 300, 3600, 16 << 30
-_FULL = 1 << 20  # bytes
 # Errors of the server itself; those of its client begin with 2, and 1053 and 1927 say that the session has ended.
 _ANSWERED = re.compile(r"ERROR (?!1053|1927|4031)[13-9]\d{3}")
 _BUFFER_POOL = """SELECT @@innodb_buffer_pool_dump_at_shutdown + 0, @@innodb_buffer_pool_size;
@@ -97,10 +96,6 @@ class Server:
         if sample.connections >= sample.max_connections:
             self._session.close()
         found = [stall] if stall else []
-        if files.room(node.mount_point) < _FULL:
-            found = [
-                finding("volume-full", f"{node.mount_point} is full", "free space, or see docs/howto/grow.md")
-            ]
         notes = (untrusted.text(Path(node.database["datadir"], name)) for name in db_facts.UPGRADE_FILES)
         found += commits.of_server(sample, next(filter(None, notes), ""), os.cpu_count() or 1)
         return [*found, db_paths.off_volume(self._misplaced)] if self._misplaced else found

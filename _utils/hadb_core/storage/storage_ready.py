@@ -11,6 +11,10 @@ from hadb_core.findings import Finding, finding
 
 # Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
 _HIGH, _FULL = 85, 97
+NO_ROOM = 1 << 20
+"""With fewer bytes free on the volume, writes have stopped."""
+# Not "delete data": that frees no space, and writes more binlog.
+_GROW = "add a LUN and run `salt-run state.orchestrate hadb.orch.grow`"
 # multipathd's words for a path that its checker gave up (libmultipath/checkers.c).
 _DEAD = frozenset({"faulty", "down", "shaky", "i/o timeout", "removed"})
 
@@ -105,7 +109,7 @@ def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
         used = place[what]
         if used >= _HIGH:
             remedy = (
-                "add a LUN and run `hadb.orch.grow`, or delete data"
+                f"remove old data (*.before-*) from it, or {_GROW}"
                 if place["path"] == point
                 else f"`du -xh {place['path']} | sort -h | tail` shows what uses the space"
             )
@@ -115,6 +119,13 @@ def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
                 f"{place['path']} {told}: {used} % of its {what} is in use",
                 remedy,
             )
+
+
+def exhausted(point: str, free: int, reserve: str) -> Iterator[Finding]:
+    """Yield that the volume has no room left; ``reserve`` is the file that holds some back, if there is one."""
+    if free < NO_ROOM:
+        remedy = f"`rm {reserve}` there makes room" if reserve else _GROW
+        yield finding("volume-full", f"{point} is full, so writes have stopped", remedy)
 
 
 def dead_paths(said: str) -> dict[str, str]:

@@ -13,7 +13,7 @@ def test_each_restore_has_one_command(tmp_path):
     unfinished.write(tmp_path, {"a": "/backup/a-before-1.sql", "b": "/backup/a-before-1.sql", "c": ""})
     assert remedies(tmp_path) == [
         "salt-run hadb.restore a-before-1.sql undo=True",
-        "salt-run hadb.restore database=c replace=True",
+        "salt-run hadb.restore database=c until=now replace=True",
     ]
     unfinished.write(tmp_path, {})
     assert list(tmp_path.iterdir()) == []
@@ -21,7 +21,7 @@ def test_each_restore_has_one_command(tmp_path):
 
 def test_a_planted_record_puts_no_command_of_its_own_into_the_remedy(tmp_path):
     unfinished.write(tmp_path, {"a`; reboot": "/backup/$(reboot).sql"})
-    assert remedies(tmp_path) == ["salt-run hadb.restore database='a?? reboot' replace=True"]
+    assert remedies(tmp_path) == ["salt-run hadb.restore database='a?? reboot' until=now replace=True"]
 
 
 def test_nothing_is_written_where_the_volume_has_left(tmp_path):

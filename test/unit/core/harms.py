@@ -15,7 +15,7 @@ from typing import NamedTuple
 import certificates
 from fake_host import TIMEOUT, WWID, group, of_pacemaker
 
-from hadb_core import notices
+from hadb_core import files, notices
 from hadb_core.backup import health, service
 from hadb_core.checks import table
 from hadb_core.database import db_directories
@@ -101,6 +101,10 @@ def with_slow_paths(host):
 def mute_relay(host):
     host.attributes["hadb-relay", host.node.other] = "on"
     host.watch()
+
+
+def fill_volume(host):
+    host.patch.setattr(files, "room", lambda _path: 0)
 
 
 def of_server(code):
@@ -347,7 +351,8 @@ HARMS = (
     Harm("relay-silent", "does not hear of new connections", later=mute_relay),
     Harm("server-silent", "does not answer", later=lambda host: setattr(host, "server_answers", False)),
     *map(of_server, ("commits-stalled", "writes-blocked", "connections-full", "overloaded", "read-only")),
-    *map(of_server, ("server-refuses", "upgrade-due", "off-volume", "volume-full")),
+    *map(of_server, ("server-refuses", "upgrade-due", "off-volume")),
+    Harm("volume-full", "is full, so writes have stopped", fill_volume),
     of_scheduler("standby", "in standby", setting("configuration/nodes/*[@uname='db2']", "standby", "on")),
     of_scheduler("maintenance", "in maintenance", setting("configuration/nodes/*[@uname='db2']", "maintenance", "on")),
     of_scheduler("held", "banned from db2", ban),
@@ -404,6 +409,7 @@ HARMS = (
     Harm("directory-taken", "log belongs to", take_directory),
     Harm("collation", "new ones get utf8mb3_uca1400_ai_ci", upgrade_collation),
     Harm("buffer-pool-small", "the tables have 900 MiB", outgrow),
+    Harm("redo-log-small", "the redo log has only 96 MiB", with_option("innodb_buffer_pool_size = 4G")),
     Harm("multipath-overruled", "is yes and not no", overrule_multipath),
     Harm("lvm-old", "inactive at boot", having("lvm", longhelp="vgcreate - Create a volume group")),
     Harm("updates-waiting", "the updates of pacemaker", having("unattended-upgrade", **{
@@ -438,10 +444,11 @@ HARMS = (
     of_archiver("archive-lag", "nothing is archived", through=0),
     of_archiver("backup-failed", "the share is full", failure="the share is full"),
     of_archiver("binlog-off", "no binary log", unlogged=True),
-    of_archiver("backup-missing", "no backup yet", made=0),
+    of_archiver("backup-missing", "no backup of this database", made=0),
     of_archiver("backup-late", "hours old", made=1),
     of_archiver("archive-hole", "does not reach the present", hole="a binlog is missing"),
     of_archiver("binlog-filtered", "binlog_do_db", omissions=("binlog_do_db",)),
+    of_archiver("share-filling", "has room for only one more backup", spare=199, needed=100),
     of_archiver("offsite-failed", "no route", offsite=health.Offsite(0, "no route")),
     of_archiver("offsite-late", "no off-site copy yet", offsite=health.Offsite()),
     of_archiver("offsite-check", "no pack", offsite=health.Offsite(FRESH, check=health.Chore(0, "no pack"))),

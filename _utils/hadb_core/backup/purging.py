@@ -1,0 +1,67 @@
+"""Removing archived binlogs from a volume that is short of space.
+
+The server's own limits of size do not know what is archived. Its ``PURGE`` keeps what a connected replica or a crash
+recovery needs.
+"""
+
+from __future__ import annotations
+
+import math
+import shutil
+from pathlib import Path
+
+from hadb_core import untrusted
+from hadb_core.backup import binlog, instance, share, timelines
+from hadb_core.database import db_sql
+from hadb_core.effects import db_client
+from hadb_core.process import RunAll
+from hadb_core.storage import storage_ready
+
+# Percent of the volume in use. The status warns from 85 on.
+_CROWDED = 80
+_TIMEOUT = 30  # s
+_INDEX = "SELECT JSON_OBJECT('path', @@log_bin_index);\n"
+_LARGEST_INDEX = 1 << 26  # bytes
+
+
+def make_room(run_all: RunAll, volume: instance.Volume, directory: str, socket: str) -> list[str]:
+    """Purge the oldest binlogs until a fifth of the volume is free, and return the names of those that went.
+
+    It stops at the first one of which the backup ``directory`` has no whole copy.
+    """
+    _, used, free = shutil.disk_usage(volume.datadir)
+    lacking = used - (used + free) * _CROWDED // 100
+    # On a full volume each PURGE would hang, and keep its connection.
+    if lacking <= 0 or free < storage_ready.NO_ROOM:
+        return []
+    here = instance.look(volume, share.Catalog(Path(directory)), note=False)
+    if not here or len(instance.logs_of(volume)) < 2:
+        return []
+    logs, count = _indexed(run_all, volume, socket), 0
+    while lacking > 0 and count < len(logs) - 1 and _is_archived(logs[count], here, Path(directory)):
+        lacking -= logs[count].stat().st_size
+        count += 1
+    if count:
+        purge = f"PURGE BINARY LOGS TO {db_sql.text(logs[count].name)};\n"
+        db_client.execute(run_all, purge, socket, timeout=_TIMEOUT)
+    return [log.name for log in logs[:count] if not log.exists()]
+
+
+def _indexed(run_all: RunAll, volume: instance.Volume, socket: str) -> list[Path]:
+    """Return the binlogs that the server would purge, in order. ``SHOW BINARY LOGS`` would wait behind a commit."""
+    (index,) = db_client.query(run_all, _INDEX, socket)
+    listed = untrusted.text(volume.datadir / index["path"], _LARGEST_INDEX)
+    return [volume.datadir / line for line in listed.splitlines()]
+
+
+def _is_archived(log: Path, here: instance.Instance, directory: Path) -> bool:
+    # The data that an undo has brought back still has the binlogs of an earlier timeline.
+    lines = timelines.seen(here.history, here.volume.filesystem, math.inf)
+    copies = (directory / one.name / log.name for one in lines if one.first <= binlog.number(log.name))
+    if binlog.is_encrypted(log):
+        # Its copy is decrypted, so only the timeline says that it is the same.
+        copy = next(copies, None)
+    else:
+        head = binlog.head(log)
+        copy = next((one for one in copies if binlog.head(one) == head), None)
+    return bool(copy and copy.exists() and binlog.glance(copy).closed)

@@ -1,0 +1,186 @@
+"""What the node does by itself when volume or share run short, or a backup is missed."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import struct
+import threading
+
+import pymysql
+import pytest
+from backup_site import PATIENCE, PLACE
+from chroots import EACH_SERVER
+from database_chroot import Failed
+from scenario.wait import until
+
+from hadb_core import files
+from hadb_core.effects import reserve_file
+
+MIB = 1 << 20
+RESERVE = 64 * MIB
+each_server = pytest.mark.parametrize("small", EACH_SERVER, indirect=True)
+
+
+@pytest.fixture
+def small(request, sites):
+    site = sites(getattr(request, "param", "trixie"), disks=(600, 1200))
+    site.insert(1, 2)
+    return site
+
+
+def rewrite(site, megabytes):
+    """Write so much binlog, and no more data."""
+    for count in range(megabytes // 2):
+        site.query(f"UPDATE shop.sold SET note = REPEAT('{count:04}', 250000) WHERE id = 1")
+
+
+def on_volume(site):
+    return sorted(path.name for path in site.datadir.glob("binlog.0*"))
+
+
+def rotate(site, times):
+    for _ in range(times):
+        rewrite(site, 4)
+        site.query("FLUSH BINARY LOGS")
+
+
+@each_server
+def test_archived_binlogs_give_way_and_the_restore_has_every_commit(small):
+    small.backup()
+    small.start_archiver()
+    for _ in range(12):
+        rewrite(small, 60)
+        small.archive()
+        until(lambda: files.room(small.datadir) > 100 * MIB, PATIENCE, "no binlog gives way", 0.1)
+    small.insert(3)
+    assert on_volume(small)[0] != "binlog.000001" and len(on_volume(small)) > 2
+    small.archive()
+    small.lose_volume()
+    small.restore("now")
+    assert small.rows() == [1, 2, 3]
+
+
+def test_a_binlog_that_the_archive_lacks_is_not_purged(small):
+    rotate(small, 4)
+    small.archive()
+    first, second, *later = on_volume(small)
+    (small.share / small.timeline() / second).write_bytes(b"")
+    small.fill(small.datadir.parent, 20 * MIB)
+    until(lambda: first not in on_volume(small), PATIENCE, "no binlog gives way", 0.1)
+    assert on_volume(small) == [second, *later]
+
+
+def test_a_binlog_that_a_replica_reads_is_not_purged(small):
+    rotate(small, 1)
+    rewrite(small, 40)
+    rotate(small, 2)
+    small.archive()
+    first, second, *later = on_volume(small)
+    with small.connect() as replica:
+        replica.query("SET @master_binlog_checksum = @@binlog_checksum, @mariadb_slave_capability = 4")
+        # It asks for that binlog, and reads nothing.
+        request = struct.pack("<IHI", 4, 0, 77) + second.encode()
+        replica._execute_command(pymysql.constants.COMMAND.COM_BINLOG_DUMP, request)
+        until(lambda: "Binlog Dump" in str(small.query("SHOW PROCESSLIST")), PATIENCE, "no replica", 0.1)
+        small.fill(small.datadir.parent, 20 * MIB)
+        until(lambda: first not in on_volume(small), PATIENCE, "no binlog gives way", 0.1)
+        assert on_volume(small) == [second, *later]
+    until(lambda: second not in on_volume(small), PATIENCE, "it stays when the replica has left", 0.1)
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_removing_the_reserve_lets_the_server_of_a_full_volume_go_on_or_start(small, is_killed):
+    reserve = small.datadir.parent / reserve_file.NAME
+    small.backup()
+    rewrite(small, 200)
+    small.archive()
+    until(reserve.exists, PATIENCE, "no reserve is made", 0.1)
+    small.fill(small.datadir.parent, 4096)
+
+    def write():
+        with contextlib.suppress(pymysql.Error):
+            rewrite(small, 2)
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    log = small.work / "log/error.log"
+    until(lambda: "Disk is full" in log.read_text(), PATIENCE, "the write does not stop", 0.1)
+    if is_killed:
+        small.kill()
+        os.truncate(small.datadir / "ibtmp1", 0)
+        (small.datadir.parent / "more").write_bytes(bytes(files.room(small.datadir)))
+    reserve.unlink()
+    if is_killed:
+        small.start()
+    writer.join(PATIENCE)
+    small.insert(3)
+    until(lambda: files.room(small.datadir) > 100 * MIB, PATIENCE, "no binlog gives way", 0.1)
+    small.make_room()
+    until(reserve.exists, PATIENCE, "the reserve does not return", 0.1)
+    small.restore_databases("shop", "now")
+    assert small.rows() == [1, 2, 3]
+
+
+def test_a_restore_follows_binlogs_that_are_purged_while_it_is_prepared(site):
+    site.backup()
+    site.insert(3)
+    site.archive()
+    purge = "INSERT INTO shop.sold (id) VALUES (4); FLUSH BINARY LOGS; INSERT INTO shop.sold (id) VALUES (5);"
+    (site.work / "run/progress").write_text(
+        f"""[ "${{1%% *}}" = Verifying ] || exit 0; mysql -e '{purge}'
+        until [ -s {PLACE}/{site.timeline()}/binlog.000002 ]; do sleep 0.1; done
+        while [ -e /dbmnt/mysql/binlog.000001 ]; do mysql -e "PURGE BINARY LOGS TO 'binlog.000002'"; done"""
+    )
+    assert site.restore("now", progress=True)["latest"] and site.rows() == [1, 2, 3, 4, 5]
+
+
+def test_a_full_share_gives_up_what_would_expire_but_never_the_last_good_backup(small):
+    first, second, third = (small.backup() for _ in range(3))
+    size = small.call("dbbackup.available", PLACE)[third]["bytes"]
+    volume = small.timeline().split("-")[1]
+    shutil.copytree(small.share / first, draft := small.share / f"partial-{volume}-db2")
+    small.fill(small.share.parent, RESERVE - size // 2)
+    assert small.call("dbbackup.make", PLACE, keep=3)["removed"] == [first] and not draft.exists()
+
+    newest = max(small.call("dbbackup.available", PLACE))
+    (small.share / newest / "shop/sold.ibd").write_bytes(b"")
+    small.make_room()
+    small.fill(small.share.parent, 0)
+    with pytest.raises(Failed, match="MiB free.*keep fewer"):
+        small.backup(keep=1)
+    assert list(small.call("dbbackup.available", PLACE)) == [third, newest] and second < third
+
+
+def test_the_status_warns_while_one_more_backup_fits_and_the_archive_leaves_a_reserve(small):
+    name = small.backup()
+    small.wait_told('"ok"')
+    small.fill(small.share.parent, RESERVE + small.call("dbbackup.available", PLACE)[name]["bytes"] * 8 // 5)
+    assert "has room for only one more backup" in small.wait_told("[share-filling]")
+    assert small.call("dbbackup.make", PLACE)["removed"] == []
+    rewrite(small, 100)
+    assert "MiB free" in small.wait_told("[archive-lag]")
+    assert files.room(small.share) >= RESERVE // 2 - MIB
+    small.make_room()
+    small.wait_told('"ok"')
+
+
+def test_binlogs_stay_in_the_archive_for_as_long_as_the_volume_has_them(site):
+    site.backup(keep=1)
+    rotate(site, 2)
+    site.archive()
+    archived = site.share / site.timeline()
+    site.backup(keep=1)
+    assert sorted(path.name for path in archived.iterdir()) == on_volume(site)
+    site.purge()
+    site.backup(keep=1)
+    assert sorted(path.name for path in archived.iterdir()) == on_volume(site) != []
+
+
+def test_an_emptied_directory_is_reported_as_that(site):
+    site.backup()
+    site.wait_told('"ok"')
+    site.share.rename(site.share.with_name("gone"))
+    assert "there is no backup of this database" in site.wait_told("[backup-missing]")

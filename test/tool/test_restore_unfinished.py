@@ -1,0 +1,144 @@
+"""What an interrupted restore has left is never taken for the user's data, and a restore shows what came of it."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from backup_site import PLACE, any_server, hand_over, mariadb, tick
+from database_chroot import Failed
+
+from hadb_core.backup import census
+
+RELEASE_1_2 = "93bbbd37"
+
+
+def interrupt(site, databases="shop", **how):
+    site.interrupt("LOCK TABLES .sold", "dbbackup.restore_database", databases, replace=True, **how)
+
+
+def offered(refusal):
+    """Return databases and `until` of the command in a refusal."""
+    return re.search(r"database=(\S+) until='?(.+?)'? replace=True`", str(refusal.value)).groups()
+
+
+@any_server
+def test_a_repeated_restore_to_now_does_not_replay_its_own_drop(site):
+    site.query("CREATE DATABASE bar", "CREATE TABLE bar.t SELECT 7")
+    site.backup()
+    site.insert(3)
+    for _ in range(2):
+        interrupt(site, "bar,shop", until="now")
+    assert site.rows() == []
+    done = site.restore_databases("bar,shop", "now")
+    assert (site.rows(), site.query("SELECT * FROM bar.t"), site.unfinished()) == ([1, 2, 3], ((7,),), "")
+    assert (done["stops_early"], done["latest"]) == (True, False)
+    site.insert(4)
+    assert site.restore_databases("shop", "now")["latest"] and site.rows() == [1, 2, 3, 4]
+
+
+@mariadb
+def test_the_archive_alone_knows_of_an_unfinished_restore(site, sites):
+    site.backup()
+    site.insert(3)
+    interrupt(site)
+    site.archive()
+    rebuilt = sites(site.suite)
+    hand_over(site, rebuilt)
+    # As after a fetch, which brings no safety dumps.
+    next(rebuilt.share.glob("*.sql")).unlink()
+    with pytest.raises(Failed, match="an earlier restore of shop has not finished") as refusal:
+        rebuilt.restore_databases("shop", "now", test=True)
+    rebuilt.restore_databases(*offered(refusal))
+    assert rebuilt.rows() == [1, 2, 3]
+    assert rebuilt.restore("now")["half_restored"] == ["shop"]
+    assert "`salt-run hadb.restore database=shop until=now replace=True`" in rebuilt.unfinished()
+    done = rebuilt.restore_databases("shop", "now")
+    assert (rebuilt.rows(), rebuilt.unfinished()) == ([1, 2, 3], "")
+    assert done["old"].endswith(".incomplete.sql")
+
+
+def test_the_dump_of_half_loaded_data_brings_the_finding_back(site):
+    site.backup()
+    interrupt(site)
+    (dump,) = re.findall(r"hadb.restore (\S+) undo=True", site.unfinished())
+    half = site.call("dbbackup.undo", PLACE, dump=dump)["old"]
+    site.insert(3)
+    with pytest.raises(Failed, match="only partly back"):
+        site.call("dbbackup.undo", PLACE, dump=half)
+    assert "shop" in site.unfinished()
+    site.restore_databases("shop", "now")
+    assert (site.rows(), site.unfinished()) == ([1, 2, 3], "")
+
+
+def test_a_restore_of_one_database_does_not_concern_another(site):
+    site.query("CREATE DATABASE bar", "CREATE TABLE bar.t SELECT 7 AS id")
+    site.backup()
+    interrupt(site)
+    site.query("INSERT INTO bar.t VALUES (8)")
+    done = site.restore_databases("bar", "now")
+    assert (done["half_restored"], site.query("SELECT * FROM bar.t")) == ([], ((7,), (8,)))
+    with pytest.raises(Failed, match="an earlier restore of shop has not finished") as refusal:
+        site.restore_databases("bar,shop", "now")
+    assert offered(refusal)[0] == "shop"
+
+
+@pytest.mark.parametrize("has_half_backup", [False, True])
+def test_an_unfinished_restore_of_release_1_2_is_finished(site, has_half_backup):
+    site.use_release(RELEASE_1_2)
+    site.backup()
+    site.insert(3)
+    for _ in range(2):
+        interrupt(site, until="now" if not list(site.share.glob("*.sql")) else "")
+    if has_half_backup:
+        site.backup()
+    site.upgrade()
+    assert site.restore("now")["half_restored"] == ["shop"]
+    site.restore_databases("shop", "now")
+    assert (site.rows(), site.unfinished()) == ([1, 2, 3], "")
+
+
+def test_a_restore_that_release_1_2_has_finished_is_finished(site):
+    site.use_release(RELEASE_1_2)
+    good = site.backup()
+    interrupt(site)
+    site.backup()
+    during = tick()
+    site.restore_databases("shop", name=good)
+    site.insert(3)
+    site.upgrade()
+    assert site.restore(during, test=True)["half_restored"] == ["shop"]
+    assert site.restore("now")["half_restored"] == [] and site.rows() == [1, 2, 3]
+
+
+@any_server
+def test_each_restore_and_undo_says_what_is_gone_or_empty(site):
+    site.query("CREATE TABLE shop.carts (id INT)")
+    site.backup()
+    site.query(
+        "INSERT INTO shop.carts VALUES (1)", "CREATE TABLE shop.late SELECT 1", "CREATE DATABASE bar",
+        "CREATE TABLE bar.t SELECT 1",
+    )  # fmt: skip
+    there = "before: 3 tables, 4 rows; after: 2 tables, 2 rows; gone: late; emptied: carts"
+    back = "before: 2 tables, 2 rows; after: 3 tables, 4 rows"
+
+    def lines(done):
+        return {name: census.line(change) for name, change in done["contents"].items()}
+
+    assert lines(done := site.restore_databases("shop")) == {"shop": there}
+    assert lines(site.call("dbbackup.undo", PLACE, dump=done["old"])) == {"shop": back}
+    assert lines(site.restore()) == {
+        "shop": there,
+        "bar": "before: 1 table, 1 row; after: no tables; gone: t",
+    }
+    assert lines(site.call("dbbackup.undo", PLACE))["shop"] == back
+
+
+def test_a_large_table_is_estimated_and_a_locked_one_holds_nothing_up(site):
+    site.query("CREATE TABLE shop.many (id INT PRIMARY KEY) SELECT seq AS id FROM shop.seq_1_to_300000")
+    site.backup()
+    with site.connect() as client:
+        client.query("LOCK TABLES shop.sold WRITE")
+        change = site.restore()["contents"]["shop"]
+    assert (change["before"]["unread"], change["after"]["unread"]) == (1, 0)
+    assert 250_000 < change["after"]["rows"] < 350_000 and "about" in census.line(change)
