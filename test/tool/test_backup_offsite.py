@@ -417,20 +417,19 @@ def test_a_copy_that_overlaps_retention_is_finished(site, sites, append_only):
 
 
 @mariadb
-def test_a_directory_that_is_emptied_during_an_upload_leaves_no_snapshot(site, sites):
+def test_backups_that_vanish_during_an_upload_leave_no_snapshot(site, sites):
     copied_once(site, append_only=True)
     site.stop_archiver()
     with stalled(site, site.backup()) as job:
-        for folder in filter(Path.is_dir, list(site.share.iterdir())):
-            shutil.rmtree(folder)
-    assert "no backup of this database" in job.result().stderr
+        site.run(["sh", "-c", f"rm -r {PLACE}/2*"])
     assert rows_after_total_loss(site, sites) == [1, 2]
+    assert "no backup of this database" in job.result().stderr
 
 
 @mariadb
 def test_the_last_snapshot_before_the_directory_was_emptied_is_kept(site):
     copied_once(site)
-    (before,) = snapshots(site)
+    before = site.call("dbbackup.offsite")["saved"]
     site.stop_archiver()
     shutil.rmtree(site.share)
     with pytest.raises(Failed, match="no backup of this database"):
@@ -438,7 +437,7 @@ def test_the_last_snapshot_before_the_directory_was_emptied_is_kept(site):
     site.backup()
     site.archive()
     done = site.call("dbbackup.offsite")
-    assert list(done["snapshots"]) == [before["short_id"], done["saved"]]
+    assert list(done["snapshots"]) == [before, done["saved"]]
 
 
 @mariadb
