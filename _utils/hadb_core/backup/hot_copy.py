@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import io
 import os
 import select
 import shutil
@@ -21,26 +22,28 @@ from typing import IO, Any
 
 from hadb_core import files
 from hadb_core.backup import progress, room, trial
-from hadb_core.database import db_server, db_sql
+from hadb_core.database import db_backup_guard, db_server, db_sql
+from hadb_core.database.db_backup_guard import STALLED
+from hadb_core.database.db_processes import BACKUP_LOCK, TABLE_LOCK, Process
 from hadb_core.effects import db_client
 from hadb_core.errors import HadbError, NotReady, Unreadable
 from hadb_core.process import RunAll, directly, run
 
-BLOCKED = 7  # s that a client may wait for the backup's lock
-STALLED = 60  # s that the share may take nothing
 _SLOWEST = 10 << 20  # bytes a second while clients are busy
 _PATIENCE = 1800  # s; a larger database is copied faster than that
-_BUSY = 10  # statements a second; the cluster's monitors make far fewer
 _LOOK = 0.5  # s
 _PIPE = 1 << 20
 _SUCCESS = "completed OK!"  # what the tool says at its end, beside exit code 0
 # Where it says up to where a copy has everything; the first name is that of MariaDB 10.
 _POSITION = ("xtrabackup_binlog_info", "mariadb_backup_binlog_info")
-_CLIENTS = (
-    b"SELECT COUNT(*), (SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS"
-    b" WHERE VARIABLE_NAME = 'QUESTIONS') FROM information_schema.PROCESSLIST"
-    b" WHERE STATE = 'Waiting for backup lock' AND COALESCE(INFO, '') NOT LIKE 'BACKUP %';\n"
-)
+# A line for each waiting statement, then one line of numbers. As bytes, because a statement may hold binary data.
+_SAMPLE = (
+    "SELECT DISTINCT STATE, LEFT(COALESCE(INFO_BINARY, ''), 500) FROM information_schema.PROCESSLIST"
+    f" WHERE STATE IN ('{BACKUP_LOCK}', '{TABLE_LOCK}');\n"
+    "SELECT MAX(IF(VARIABLE_NAME = 'QUESTIONS', VARIABLE_VALUE, NULL)),"
+    " MAX(IF(VARIABLE_NAME = 'INNODB_LSN_CURRENT', VARIABLE_VALUE, NULL)),"
+    " @@GLOBAL.innodb_log_file_size, @@GLOBAL.lock_wait_timeout FROM information_schema.GLOBAL_STATUS;\n"
+).encode()
 _CLONE = (
     "SELECT JSON_OBJECT('plugins', COUNT(*)) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone';\n"
 )
@@ -123,34 +126,42 @@ def binlog_info(copy: Path) -> str:
 
 
 class _Guard(threading.Thread):
-    """Watches the server's clients, and kills the tool when they wait for it too long; ``why`` then says so."""
+    """Watches the server's sessions, and kills the tool when they wait for it too long; ``why`` then says so."""
 
-    def __init__(self, client: subprocess.Popen[bytes], tool: subprocess.Popen[bytes]) -> None:
+    def __init__(self, client: subprocess.Popen[bytes], tool: subprocess.Popen[bytes], pace: float) -> None:
         super().__init__(daemon=True)
-        self.go_slow, self.why = False, ""
-        self._client, self._tool = client, tool
+        self.go_slow = False
+        self.why = ""
+        self.copied = 0
+        self._client = client
+        self._tool = tool
+        self._rules = db_backup_guard.Guard(pace)
 
     def run(self) -> None:
-        assert self._client.stdin and self._client.stdout
-        free = time.monotonic()
-        counts: list[int] = []
+        assert isinstance(self._client.stdout, io.RawIOBase)
+        answers = io.BufferedReader(self._client.stdout)
         while not self.why and self._tool.poll() is None:
             try:
-                self._client.stdin.write(_CLIENTS)
-                waiting, questions = map(int, self._client.stdout.readline().split())
+                self.go_slow, why = self._rules.look(self._sample(answers))
             except (OSError, ValueError):
-                self.why = "the server has ended, or does not answer"
-                break
-            # Twice in a row: the tool itself asks a few dozen things when it begins.
-            counts = [*counts[-2:], questions]
-            busy = len(counts) == 3 and min(counts[1] - counts[0], counts[2] - counts[1]) > _BUSY * _LOOK
-            self.go_slow = busy and not waiting
-            free = free if waiting else time.monotonic()
-            if time.monotonic() - free > BLOCKED:
-                self.why = f"clients have waited {BLOCKED} s for its lock, as when the share hangs or is slow"
-            else:
+                why = "the server has ended, or does not answer"
+            # The pump may have given its own reason meanwhile.
+            self.why = self.why or why
+            if not self.why:
                 time.sleep(_LOOK)
         self._tool.kill()
+
+    def _sample(self, answers: IO[bytes]) -> db_backup_guard.Sample:
+        assert self._client.stdin
+        self._client.stdin.write(_SAMPLE)
+        waiting = []
+        while (line := answers.readline().decode(errors="replace")).startswith((BACKUP_LOCK, TABLE_LOCK)):
+            state, _, statement = line.partition("\t")
+            waiting.append(Process(state, statement))
+        questions, logged, redo_size, lock_wait_timeout = map(int, line.split())
+        return db_backup_guard.Sample(
+            time.monotonic(), questions, logged, redo_size, lock_wait_timeout, self.copied, waiting
+        )
 
 
 def _stream(config: str, socket: str, target: room.Disk, pace: float, meter: progress.Meter) -> None:
@@ -161,18 +172,19 @@ def _stream(config: str, socket: str, target: room.Disk, pace: float, meter: pro
         f"--socket={socket}",
         "--stream=xbstream",
     ]
+    watcher = [*db_server.local_client(db_client.program(), socket, raw=False), "--unbuffered"]
     target.path.mkdir(mode=0o700)
     with (
         tempfile.TemporaryFile() as said,
         tempfile.TemporaryFile() as complaint,
         files.scratch(trial.DIRECTORY) as scratch,
         _process([db_client.which(("mbstream",)), "-x", "-C", str(target.path)], complaint) as writer,
-        _process([*db_server.local_client(db_client.program(), socket), "--unbuffered"], said) as client,
+        _process(watcher, said) as client,
         _process([_tool(), *options, f"--target-dir={scratch}"], said) as tool,
         room.watched([target], tool.kill),
     ):
         assert tool.stdout and writer.stdin
-        guard = _Guard(client, tool)
+        guard = _Guard(client, tool, pace)
         guard.start()
         with contextlib.suppress(BrokenPipeError):
             _pump(tool.stdout.fileno(), writer.stdin.fileno(), guard, pace, meter)
@@ -192,6 +204,7 @@ def _pump(source: int, sink: int, guard: _Guard, pace: float, meter: progress.Me
             if not (count := os.splice(source, sink, _PIPE)):
                 return
             meter.add(count)
+            guard.copied += count
             if guard.go_slow:
                 time.sleep(count / pace)
             taken = time.monotonic()

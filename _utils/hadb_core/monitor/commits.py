@@ -2,34 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from hadb_core.database import db_facts
+from hadb_core.database.db_processes import BACKUP_LOCK, DDL, TABLE_LOCK, Process
 from hadb_core.findings import Finding, finding
 from hadb_core.notices import TOLD
 
 CROWDED = 50  # running queries for each CPU, from which a login takes seconds
-_GLOBAL_LOCKS = ("Waiting for backup lock", "Waiting for global read lock", "Waiting for commit lock")
-_TABLE_LOCK = "Waiting for table metadata lock"
+_GLOBAL_LOCKS = (BACKUP_LOCK, "Waiting for global read lock", "Waiting for commit lock")
 # They wait for a backup, or for a table, while all other commits continue.
-_NO_WRITE = {
-    "BACKUP",
-    "FLUSH",
-    "ALTER",
-    "CREATE",
-    "DROP",
-    "RENAME",
-    "TRUNCATE",
-    "OPTIMIZE",
-    "ANALYZE",
-    "LOCK",
-}
+_NO_WRITE = {"BACKUP", "FLUSH", "LOCK", *DDL}
 _WRITE = {"INSERT", "UPDATE", "DELETE", "REPLACE"}
-# The client prints a statement's line breaks and tabs as \n and \t.
-_BEFORE_THE_VERB = re.compile(r"\s+|\\[nt]|/\*M?!\d*|/\*.*?\*/|(?:#|-- ).*?\\n", re.DOTALL)
 _HOLDER = "`SHOW PROCESSLIST` on the active node shows who holds them"
 
 
@@ -48,13 +34,6 @@ class Sample(NamedTuple):
     running: int
     logged: int
     changed: int
-
-
-class Process(NamedTuple):
-    """A line of ``SHOW PROCESSLIST``."""
-
-    state: str
-    statement: str
 
 
 @dataclass
@@ -97,22 +76,14 @@ class Commits:
 
 
 def _wait(process: Process, has_advanced: bool) -> str:
-    verb = _verb(process.statement)
+    verb = process.verb
     if process.state in _GLOBAL_LOCKS and verb not in _NO_WRITE:
         return "commits-stalled"
     if has_advanced:
         return ""
     if verb == "COMMIT":
         return "commits-stalled"
-    return "writes-blocked" if process.state == _TABLE_LOCK and verb in _WRITE else ""
-
-
-def _verb(statement: str) -> str:
-    start = 0
-    while skipped := _BEFORE_THE_VERB.match(statement, start):
-        start = skipped.end()
-    word = re.match(r"[A-Za-z]*", statement[start : start + 20])
-    return word[0].upper() if word else ""
+    return "writes-blocked" if process.state == TABLE_LOCK and verb in _WRITE else ""
 
 
 def of_server(sample: Sample, tables_of: str, cpus: int) -> Iterator[Finding]:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from hadb_core.database import db_paths
+from hadb_core.database.db_processes import Process
 from hadb_core.effects.db_session import DbSession
-from hadb_core.monitor.commits import Process, Sample
+from hadb_core.monitor.commits import Sample
 
 _CHANGES = ("Handler_write", "Handler_update", "Handler_delete")
 _COUNTERS = ("Innodb_os_log_written", "Threads_connected", "Threads_running", *_CHANGES)

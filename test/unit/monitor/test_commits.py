@@ -2,8 +2,9 @@
 
 import pytest
 
+from hadb_core.database.db_processes import Process
 from hadb_core.monitor import commits
-from hadb_core.monitor.commits import Process, Sample
+from hadb_core.monitor.commits import Sample
 
 WELL = Sample(
     "11.8.9-MariaDB", read_only=False, max_connections=10, connections=3, running=2, logged=0, changed=0
