@@ -164,6 +164,11 @@ def buffer_pool(node: Node) -> Iterator[Finding]:
     return db_memory.outgrown(_settings(node), data, available)
 
 
+def redo_log(node: Node) -> Iterator[Finding]:
+    """The redo log has grown with the buffer pool."""
+    return db_memory.small_redo(_settings(node))
+
+
 def _settings(node: Node) -> dict[str, str]:
     return server_paths.configured(node.database["config_file"])
 

@@ -1,4 +1,4 @@
-"""Do the server's buffers fit into the node? The server does not ask: it starts, or it does not."""
+"""The sizes of the server's buffers and redo log: whether they fit into the node, and suit the data and each other."""
 
 from __future__ import annotations
 
@@ -17,7 +17,15 @@ _BUFFERS: Mapping[str, str] = {
     "query_cache_size": "0",
 }
 _POOL = "innodb_buffer_pool_size"
+# MySQL's name comes first: it wins where an option file has both.
+_REDO = ("innodb_redo_log_capacity", "innodb_log_file_size")
+_DEFAULT_REDO = 100 << 20  # bytes; MySQL's default, and just above hadb's and MariaDB's 96 MiB
+_POOL_PER_REDO = 8
+_LEAST_REDO = 256 << 20  # bytes; a smaller step from the default is not worth a change
+# A crash recovery may have to read all of the redo log, and a restore needs room for a second one.
+_MOST_REDO = 4 << 30  # bytes
 _SPARE = 1 << 30  # bytes
+_APPLY = "then `salt-run hadb.deploy` and `salt-run hadb.pending apply=True`"
 _SIZE = re.compile(r"(\d+)([kmgtpe]?)", re.IGNORECASE)
 _UNITS = ("", "k", "m", "g", "t", "p", "e")
 
@@ -71,6 +79,31 @@ def outgrown(settings: Mapping[str, str], data: int, available: int) -> Iterator
             "buffer-pool-small",
             f"the tables have {data >> 20} MiB and the buffer pool is still the default of {pool >> 20} MiB, "
             f"while {_told(available)} of memory is unused",
-            f"write `{_POOL}: {steps * pool >> 20}M` under hadb:database:settings, "
-            "then `salt-run hadb.deploy` and `salt-run hadb.pending apply=True`",
+            f"write `{_POOL}: {steps * pool >> 20}M` under hadb:database:settings, {_APPLY}",
         )
+
+
+def redo_for(pool: int) -> str:
+    """Return the size of redo log that suits a buffer pool of ``pool`` bytes, such as ``1G``; ``""`` if the default does."""
+    suited = min(pool // _POOL_PER_REDO, _MOST_REDO)
+    return _as_setting(suited) if suited >= _LEAST_REDO else ""
+
+
+def small_redo(settings: Mapping[str, str], *, is_built: bool = True) -> Iterator[Finding]:
+    """Yield that the buffer pool was raised and the redo log was not. Any size above the default is the site's choice."""
+    pool = buffers(settings)[_POOL]
+    name = next((one for one in _REDO if one in settings), _REDO[-1])
+    redo = size(settings.get(name, ""))
+    if redo and redo <= _DEFAULT_REDO and (suited := redo_for(pool)):
+        write = f"write `{name}: {suited}` under hadb:database:settings"
+        yield finding(
+            "redo-log-small",
+            f"the redo log has only {redo >> 20} MiB for a buffer pool of {_told(pool)}, "
+            "so a burst of writes can slow down commits and make a backup fail",
+            f"{write}, {_APPLY}" if is_built else write,
+        )
+
+
+def _as_setting(number: int) -> str:
+    mebibytes = number >> 20
+    return f"{mebibytes}M" if mebibytes % 1024 else f"{mebibytes // 1024}G"

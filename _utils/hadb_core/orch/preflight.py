@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from hadb_core import restic_url
-from hadb_core.database import db_config, db_paths
+from hadb_core.database import db_config, db_memory, db_paths
 from hadb_core.errors import Refused
 from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
 from hadb_core.orch import firewall
@@ -96,7 +96,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     found += _misspelt_repository(document, told.values(), in_use=True)
     found += dict.fromkeys(one for system in told.values() for one in system.get("certificate_warnings", ()))
     found += [f"{node}: {one['found']}" for node, system in told.items() for one in system.get("cables", ()) if one.get("warning")]
-    found += [*_slow_bond(document), *_single_cpus(document, told)]
+    found += [*_slow_bond(document), *_single_cpus(document, told), *_small_redo(document, told)]
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
         f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
@@ -105,6 +105,13 @@ def warnings(document: Document, facts: Facts) -> list[str]:
         # Once the pair is built, the check of the membership tries them.
         if (front_end := system.get("unread_firewall")) and not system.get("paths")
     ]
+
+
+def _small_redo(document: Document, systems: Facts) -> Iterator[str]:
+    """Only for a cluster that is yet to be built: the check ``redo-log-small`` reports it for one that exists."""
+    if len(systems) == len(document["nodes"]) and not any(system.get("paths") for system in systems.values()):
+        for hint in db_memory.small_redo(db_config.wanted(document), is_built=False):
+            yield f"{hint.found}; {hint.remedy}"
 
 
 def _slow_bond(document: Document) -> Iterator[str]:

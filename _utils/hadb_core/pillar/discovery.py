@@ -6,6 +6,8 @@ import ipaddress
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from hadb_core.database import db_memory
+
 Seen = Mapping[str, Mapping[str, Any]]
 """``{minion id: hadb.surroundings()}`` of the two nodes."""
 
@@ -179,7 +181,10 @@ def _database(seen: Seen) -> Iterator[str]:
     yield "    settings:"
     yield "      loose-character-set-collations: utf8mb3=utf8mb3_general_ci  # one collation for all tables"
     if memory >= _SMALL:
-        yield f"      innodb_buffer_pool_size: {memory // 2 // _GIB}G  # half of the memory"
+        pool = memory // 2 // _GIB
+        yield f"      innodb_buffer_pool_size: {pool}G  # half of the memory"
+        if redo := db_memory.redo_for(pool * _GIB):
+            yield f"      innodb_log_file_size: {redo}  # the redo log that suits this pool"
     yield "    presets: [openstack_nova, openstack_placement]  # more: docs/howto/connect-openstack.md"
     yield "    accounts:"
     for account in ("nova", "placement"):

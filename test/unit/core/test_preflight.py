@@ -488,6 +488,16 @@ def test_rules_that_cannot_be_read_are_tried_from_the_other_node_and_named():
     assert said(facts) == "" and "`ufw allow 5406/udp`" in warnings(document(), facts)[0]
 
 
+def test_a_new_cluster_is_told_the_redo_log_for_its_buffer_pool_and_a_built_one_is_left_to_verify():
+    site, facts = document(), blank()
+    site["database"]["settings"]["innodb_buffer_pool_size"] = "64G"
+    (hint,) = warnings(site, facts)
+    assert "write `innodb_log_file_size: 4G` under hadb:database:settings" in hint
+    # As when db1 is being replaced.
+    facts["db2"]["system"]["paths"] = [site["database"]["datadir"]]
+    assert warnings(site, facts) == []
+
+
 def test_the_secrets_of_the_example_are_warned_of():
     facts = blank()
     facts["db1"]["system"]["placeholders"] = placeholders(load("pillar.example")["hadb"])

@@ -38,3 +38,27 @@ def test_buffers_that_do_not_fit_are_told_with_both_sizes() -> None:
 
 def test_all_buffers_count_together() -> None:
     assert db_memory.lacking({"innodb_buffer_pool_size": "600M", "query_cache_size": "600M"}, GIB)
+
+
+@pytest.mark.parametrize(
+    ("pool", "redo"),
+    [("128M", ""), ("2047M", ""), ("2G", "256M"), ("8G", "1G"), ("15G", "1920M"), ("192G", "4G")],
+)
+def test_the_redo_log_is_an_eighth_of_the_pool_within_bounds(pool: str, redo: str) -> None:
+    assert db_memory.redo_for(db_memory.size(pool) or 0) == redo
+
+
+@pytest.mark.parametrize(
+    ("redo", "line"),
+    [
+        ({"innodb_log_file_size": "96M"}, "`innodb_log_file_size: 1G`"),
+        ({"innodb_log_file_size": "100663296"}, "`innodb_log_file_size: 1G`"),
+        ({"innodb_redo_log_capacity": "104857600"}, "`innodb_redo_log_capacity: 1G`"),
+        ({"innodb_log_file_size": "128M"}, ""),
+        ({"innodb_log_file_size": "many"}, ""),
+        ({}, ""),
+    ],
+)
+def test_only_a_redo_log_that_was_not_raised_gets_a_hint(redo: dict[str, str], line: str) -> None:
+    hints = list(db_memory.small_redo({"innodb_buffer_pool_size": "8G", **redo}))
+    assert [line in one.remedy for one in hints] == [True] * bool(line)

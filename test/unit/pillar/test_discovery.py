@@ -77,6 +77,7 @@ def test_a_usual_site_needs_only_its_secrets(seen: dict[str, Any]) -> None:
     assert f"{OTHER}, 1024 GiB, is not blank: ext4" in text
     assert pillar["database"]["user"]["uid"] == 3307
     assert pillar["database"]["settings"]["innodb_buffer_pool_size"] == "128G"
+    assert pillar["database"]["settings"]["innodb_log_file_size"] == "4G"
 
 
 def test_an_address_that_a_node_or_its_bmc_has_is_no_candidate(seen: dict[str, Any]) -> None:
