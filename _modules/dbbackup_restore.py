@@ -9,12 +9,14 @@ from typing import Any
 
 from hadb_core import arguments, files
 from hadb_core.backup import (
+    archive,
     events,
     exchange,
     instance,
     making,
     manifest,
     recovery,
+    replaced,
     replacement,
     room,
     safety,
@@ -304,10 +306,19 @@ def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
 
 
 def _recovery(directory: str, datadir: str, test: bool) -> recovery.Recovery:
-    if not test:
-        turn.take(Path(settings.LOCK), within=0)
-        staging.discard(datadir)
-    return recovery.of(__salt__["cmd.run_all"], directory, datadir, note=not test)
+    run_all = __salt__["cmd.run_all"]
+    if test:
+        return recovery.of(run_all, directory, datadir, note=False)
+    turn.take(Path(settings.LOCK), within=0)
+    staging.discard(datadir)
+    able = recovery.of(run_all, directory, datadir, note=True)
+    # After a restore that was killed in its downtime no archiver has run. If this fails, a route reports its hole.
+    if able.instance and able.site.log:
+        with contextlib.suppress(HadbError, OSError):
+            archiver = archive.Archiver(run_all, able.catalog.directory, able.site.socket)
+            if replaced.archive_last_binlogs(archiver, able.catalog, able.instance):
+                return recovery.of(run_all, directory, datadir, note=True)
+    return able
 
 
 def _tables(socket: str) -> dict[str, list[str]] | None:

@@ -49,7 +49,7 @@ def site(session: Session):
         # The binlog begins with a start of the server.
         lab.runner("pending", "apply=True")
         _sql(lab, "CREATE OR REPLACE TABLE images (id INT PRIMARY KEY); INSERT INTO images VALUES (1), (2)")
-        _wait_status(lab, "there is no backup yet")
+        _wait_status(lab, "there is no backup of this database")
         for node in lab.nodes:
             lab.ask(
                 node, "systemctl is-active hadb-backup.timer && systemctl start hadb-backup", timeout=_SECONDS
@@ -219,6 +219,8 @@ def test_a_volume_that_is_too_small_for_a_restore_costs_nova_no_write(site: Lab,
         "rm -f /dbmnt/filler; fallocate -l $(($(df -m --output=avail /dbmnt | tail -1) - {}))M /dbmnt/filler"
     )
     with _glance_to_restore(site, tmp_path) as writer, ThreadPoolExecutor() as pool:
+        # Binlogs that give way would make room.
+        _sql(site, "FLUSH BINARY LOGS; DO SLEEP(2); PURGE BINARY LOGS BEFORE NOW()")
         # Room for the reserve and the load, but not for the way back.
         site.ask(home, leave.format("$(df -m --output=size /dbmnt | tail -1) / 20 - 75"))
         refusal = site.runner("restore", "database=glance", "replace=True")["error"]
@@ -246,6 +248,76 @@ def test_a_power_cut_during_a_load_is_a_finding_on_the_other_node(site: Lab, tmp
         assert home_of(site) != home and _sql(site, "SHOW TABLES LIKE 'images'") == ""
         _undo_as_the_status_says(site)
     assert _rows(site) == rows
+
+
+def test_a_killed_restore_to_now_is_finished_by_the_same_command(site: Lab, tmp_path) -> None:
+    home, rows = home_of(site), _rows(site)
+    command = ("restore", "database=glance", "until=now", "replace=True")
+    with _glance_to_restore(site, tmp_path), ThreadPoolExecutor() as pool:
+        killed = pool.submit(site.runner, *command)
+        site.ask(home, f"{_LOADING}; kill -9 $(cut -d' ' -f2 /run/hadb-backup.lock)", timeout=_SECONDS)
+        print(killed.result()["error"])
+        assert "has ended without a result" in killed.result()["error"]
+        _wait_status(site, "the restore of glance has not finished")
+        done = site.runner(*command)
+        print(done)
+        assert done["result"].endswith("where the unfinished restore began")
+        assert f"after: 2 tables, {29999 + len(rows.split(',')):,} rows" in done["databases"]["glance"]
+        _wait_status(site, "OK: ")
+    assert _rows(site) == rows
+
+
+@contextlib.contextmanager
+def _rewriting(site: Lab, free: int):
+    """Leave so many MiB of the volume, and give a script that writes 4 MB of binlog `times` times."""
+    home = home_of(site)
+    _sql(
+        site, "CREATE TABLE hot (seq INT PRIMARY KEY, text LONGTEXT) SELECT seq, '' AS text FROM seq_1_to_20"
+    )
+    site.ask(home, f"fallocate -l $(($(df -m --output=avail /dbmnt | tail -1) - {free}))M /dbmnt/filler")
+    update = "UPDATE hot SET text = REPEAT(LPAD(&, 4, 0), 25000);"
+    yield lambda times: f"seq {times} | sed 's/.*/{update}/' | mariadb glance"
+    site.ask(home_of(site), "rm /dbmnt/filler")
+    _sql(site, "DROP TABLE hot")
+    assert "verified" in site.runner("backup")["result"]
+    _wait_status(site, "OK: ")
+
+
+def test_binlogs_give_way_to_a_client_that_rewrites_the_same_rows(site: Lab) -> None:
+    with _rewriting(site, free=400) as rewrite:
+        site.ask(home_of(site), rewrite(150), timeout=4 * _SECONDS)
+        print(site.ask(home_of(site), "df -m /dbmnt /backup; journalctl -u hadb-log -g purged").stdout)
+        assert (
+            "the last commit" in site.runner("restore", "database=glance", "until=now", "test=True")["result"]
+        )
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_the_runbooks_step_gets_a_full_volume_going_again(site: Lab, crashes: bool) -> None:
+    (step,) = (one for one in blocks("../runbook.md", "sh") if ".hadb-reserve" in one)
+    home = home_of(site)
+    until(
+        lambda: not site.ask(home, "test -s /dbmnt/.hadb-reserve", check=False).returncode,
+        _SECONDS,
+        "no reserve",
+    )
+    site.ask(home, "systemctl stop hadb-log")
+    with _rewriting(site, free=140) as rewrite:
+        site.ask(home, f"({rewrite(36)}) >/dev/null 2>&1 </dev/null &")
+        _wait_status(site, "/dbmnt is full, so writes have stopped")
+        print(site.runner("status")["cluster"])
+        if crashes:
+            # A start removes the temporary tablespace, which must not make room for it.
+            site.ask(home, f"ln /dbmnt/mysql/ibtmp1 /dbmnt/ibtmp1; kill -9 {PIDS}")
+            _wait_status(site, "DOWN: ")
+            until(lambda: "is full" in site.runner("status")["cluster"], _SECONDS, "it does not say why")
+            print(site.runner("status")["cluster"])
+        site.ask(home, "systemctl start hadb-log")
+        holder = next(
+            one for one in site.nodes if not site.ask(one, "mountpoint /dbmnt", check=False).returncode
+        )
+        site.ask(holder, f"{step}\nrm -f /dbmnt/ibtmp1", timeout=_SECONDS)
+        _sql(site, "UPDATE hot SET text = 'goes on'")
 
 
 def test_a_snapshot_of_a_local_directory_is_fetched_onto_nfs(site: Lab, tmp_path) -> None:

@@ -37,7 +37,7 @@ def rewrite(site, megabytes):
 
 
 def on_volume(site):
-    return sorted(path.name for path in site.datadir.glob("binlog.0*"))
+    return sorted(path.name for path in site.datadir.glob("binlog.*[0-9]"))
 
 
 def rotate(site, times):
@@ -98,11 +98,15 @@ def test_removing_the_reserve_lets_the_server_of_a_full_volume_go_on_or_start(sm
     rewrite(small, 200)
     small.archive()
     until(reserve.exists, PATIENCE, "no reserve is made", 0.1)
+    small.stop_archiver()
     small.fill(small.datadir.parent, 4096)
+    small.start_archiver()
 
     def write():
         with contextlib.suppress(pymysql.Error):
-            rewrite(small, 2)
+            # A large transaction would fail at once, when its cache does not fit.
+            for count in range(10):
+                small.query(f"UPDATE shop.sold SET note = REPEAT({count}, 4000) WHERE id = 2")
 
     writer = threading.Thread(target=write)
     writer.start()
@@ -135,6 +139,20 @@ def test_a_restore_follows_binlogs_that_are_purged_while_it_is_prepared(site):
         while [ -e /dbmnt/mysql/binlog.000001 ]; do mysql -e "PURGE BINARY LOGS TO 'binlog.000002'"; done"""
     )
     assert site.restore("now", progress=True)["latest"] and site.rows() == [1, 2, 3, 4, 5]
+
+
+def test_what_clients_commit_during_a_long_catch_up_is_replayed_before_the_stop(site):
+    site.backup()
+    live, trial = (f"/run/real/mariadb --socket=/run/{one}/mysqld.sock" for one in ("mysqld", "hadb/backup"))
+    # Row 3 arrives while the copy is prepared, and row 4 while row 3 is replayed, which takes long.
+    site.program(
+        "commit", f'{live} -e "INSERT IGNORE INTO shop.sold (id) VALUES ($1); DO SLEEP(3 * ROW_COUNT())"'
+    )
+    site.wrap("mariadb", """sed '/SQL_THREAD UNTIL/e commit 4' | /run/real/mariadb "$@" """)
+    (site.work / "run/progress").write_text('[ "${1%% *}" != Verifying ] || commit 3')
+    (site.work / "run/before-stop").write_text(f"{trial} -Ne 'SELECT MAX(id) FROM shop.sold' >/run/replayed")
+    site.restore("now", progress=True)
+    assert ((site.work / "run/replayed").read_text(), site.rows()) == ("4\n", [1, 2, 3, 4])
 
 
 def test_a_full_share_gives_up_what_would_expire_but_never_the_last_good_backup(small):

@@ -83,6 +83,18 @@ def test_a_restore_of_one_database_does_not_concern_another(site):
     assert offered(refusal)[0] == "shop"
 
 
+@pytest.mark.parametrize("who", ["archiver", "restore"])
+def test_the_last_binlogs_before_a_killed_whole_restore_are_archived(site, who):
+    site.backup()
+    site.insert(3)
+    site.interrupt("start", "dbbackup.restore", until="now", replace=True)
+    if who == "archiver":
+        site.start()
+        site.wait_told('"ok"')
+    site.restore("now")
+    assert site.rows() == [1, 2, 3]
+
+
 @pytest.mark.parametrize("has_half_backup", [False, True])
 def test_an_unfinished_restore_of_release_1_2_is_finished(site, has_half_backup):
     site.use_release(RELEASE_1_2)

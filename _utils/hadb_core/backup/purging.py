@@ -21,6 +21,12 @@ from hadb_core.storage import storage_ready
 _CROWDED = 80
 _TIMEOUT = 30  # s
 _INDEX = "SELECT JSON_OBJECT('path', @@log_bin_index);\n"
+# MariaDB remembers that a replica has needed a binlog, also when the replica has left. Setting this variable makes it
+# look again (can_purge_log in log.cc).
+_FORGET_REFUSAL = (
+    "SET @purging = 1"
+    " /*M!110401 , GLOBAL slave_connections_needed_for_purge = @@slave_connections_needed_for_purge */;\n"
+)
 _LARGEST_INDEX = 1 << 26  # bytes
 
 
@@ -42,7 +48,7 @@ def make_room(run_all: RunAll, volume: instance.Volume, directory: str, socket: 
         lacking -= logs[count].stat().st_size
         count += 1
     if count:
-        purge = f"PURGE BINARY LOGS TO {db_sql.text(logs[count].name)};\n"
+        purge = f"{_FORGET_REFUSAL}PURGE BINARY LOGS TO {db_sql.text(logs[count].name)};\n"
         db_client.execute(run_all, purge, socket, timeout=_TIMEOUT)
     return [log.name for log in logs[:count] if not log.exists()]
 

@@ -228,7 +228,7 @@ class Recovery:
             return loads.recorded(route.backup.about.get("unfinished", {}))
 
         def order(timeline: str, position: Position | None) -> tuple[float, Position]:
-            return self.history.get(timeline, timelines.by_name(timeline)).began, position or Position(0, 0)
+            return self._began(timeline), position or Position(0, 0)
 
         # The last backup on the way knows best: an operator may have repaired a database by hand before it.
         end = Timeline("", parent=route.timeline, fork=route.end)
@@ -330,7 +330,7 @@ class Recovery:
             route = self._along(logs, backup, timelines.legs(self.history, backup, target)[:-1], LATEST)
             if route.hole:
                 raise Refused(
-                    f"commit {commit} cannot be reached: {route.hole}{self._skipped()}", _nearest(route)
+                    f"commit {commit} cannot be reached: {route.hole}{self._skipped()}", self._nearest(route)
                 )
             yield route._replace(through=found.time)
 
@@ -358,7 +358,7 @@ class Recovery:
             if not is_all and (route.through < until or route.timeline != target.name):
                 raise Refused(
                     f"{when} cannot be reached: {route.hole or 'the binlog archive ends before'}{self._skipped()}",
-                    _nearest(route),
+                    self._nearest(route),
                 )
             if route.doubt:
                 commit, why = route.doubt
@@ -390,14 +390,27 @@ class Recovery:
         route = Route(backup, [], backup.timeline, backup.position, backup.copied)
         for leg in legs:
             got = logs.follow(leg, LATEST if leg.stop else until, sealed="format" in backup.about)
-            began = self.history.get(leg.timeline, timelines.by_name(leg.timeline)).began
-            through = max(got.through, backup.copied, began)
+            through = max(got.through, backup.copied, self._began(leg.timeline))
             segments = route.segments + got.segments
             on_databases = (*route.on_databases, *((leg.timeline, one) for one in got.on_databases))
             route = Route(backup, segments, leg.timeline, got.end, through, got.hole, got.doubt, on_databases)
             if got.hole:
                 break
         return route
+
+    def _nearest(self, route: Route) -> str:
+        """Return what can be restored where a route ends too early."""
+        last, began = commits.last(route.segments), self._began(route.timeline)
+        # A second before its timeline began, clients saw other data.
+        whole_seconds = (
+            _instead(route.through)
+            if int(route.through) >= max(route.backup.copied, began)
+            else f"leave `until` out, which restores backup {route.backup.name} alone"
+        )
+        return whole_seconds + (f"; until={last.name} has all that is there" if last else "")
+
+    def _began(self, timeline: str) -> float:
+        return self.history.get(timeline, timelines.by_name(timeline)).began
 
     def _skipped(self) -> str:
         return "".join(f"; {name} is skipped: {why}" for name, why in self.skipped.items())
@@ -422,17 +435,6 @@ def _refusal_of_half(route: Route, half: Mapping[str, loads.Load], until: float 
         (f"{command} restores what was there before it" if first.before else f"go further back; {_LIST}")
         + by_hand,
     )
-
-
-def _nearest(route: Route) -> str:
-    """Return what can be restored where a route ends too early."""
-    last = commits.last(route.segments)
-    whole_seconds = (
-        _instead(route.through)
-        if int(route.through) >= route.backup.copied
-        else f"leave `until` out, which restores backup {route.backup.name} alone"
-    )
-    return whole_seconds + (f"; until={last.name} has all that is there" if last else "")
 
 
 def _instead(moment: float) -> str:

@@ -22,6 +22,7 @@ from hadb_core.backup import (
     offsite,
     omissions,
     recovery,
+    replaced,
     room,
     settings,
     share,
@@ -88,10 +89,13 @@ class Watch:
             # A restore archives the end of the old timeline only after the new one has begun.
             if surveyed != here.timeline.name or (known.hole and is_glance):
                 surveyed = here.timeline.name
+                if is_archived:
+                    replaced.archive_last_binlogs(archiver, catalog, here)
                 self._survey(here, known)
-            # A backup that is under way has taken its room, and will give that of an older one back.
-            if is_glance and "process" not in attempt:
-                known.spare, known.needed = room.Disk(catalog.directory).spare(), needed
+            if is_glance:
+                # What a backup under way has taken, retention gives back.
+                draft = room.length(making.draft_in(catalog.directory, volume.filesystem))
+                known.spare, known.needed = room.Disk(catalog.directory).spare() + draft, needed
             if site.offsite_every and is_glance:
                 known.offsite = offsite.last(catalog.directory, volume.filesystem)
             time.sleep(_TICK)

@@ -20,6 +20,7 @@ from hadb_core.backup import (
     gtids,
     instance,
     progress,
+    replaced,
     room,
     share,
     staging,
@@ -117,15 +118,7 @@ class Restore:
 
     def put_aside(self) -> Instance:
         """Return the instance that the last restore has replaced. Raises Refused where it is gone."""
-        pattern = self._place_of_replaced(self._look())
-        if not (found := self._instance_in(pattern)):
-            raise Refused(f"{pattern} holds no database", "restore a backup: `salt-run hadb.restore`")
-        # A restore that was interrupted and repeated has put its own first result aside, which never served.
-        while found.timeline.backup and not found.logs:
-            if not (earlier := self._instance_in(self._place_of_replaced(found))):
-                break
-            found = earlier
-        return found
+        return replaced.way_back(self._volume, self._look())
 
     def is_undoing(self) -> bool:
         """Return whether the data in place is that of an undo which was interrupted."""
@@ -146,10 +139,7 @@ class Restore:
             self.warnings.append(
                 f"this has finished an undo that was interrupted; {UNDO} again would undo it"
             )
-            here = self._look()
-            if replaced := self._instance_in(self._place_of_replaced(here)):
-                self._archive(replaced._replace(at=here.timeline.began) if here else replaced)
-            old = str(self._place_of_replaced(here))
+            old = str(replaced.place(self._volume.datadir, self._look()))
             return {"old": old, "contents": census.compared(None, self._census())}
 
     @contextlib.contextmanager
@@ -161,16 +151,6 @@ class Restore:
             (self._volume.datadir / _UNDOING).unlink(missing_ok=True)
             raise
         (self._volume.datadir / _UNDOING).unlink(missing_ok=True)
-
-    def _place_of_replaced(self, by: Instance | None) -> Path:
-        """Return where the data is that an instance has replaced; a pattern where that is not recorded."""
-        stamp = timelines.NAME.sub(r"\2", by.timeline.name) if by and by.timeline.parent else "*"
-        return Path(f"{self._volume.datadir}.before-{stamp}")
-
-    def _instance_in(self, pattern: Path) -> Instance | None:
-        for path in sorted(pattern.parent.glob(pattern.name))[-1:]:
-            return instance.look(self._volume._replace(datadir=path), share.Catalog(Path()), note=False)
-        return None
 
     def _put_back(self, before: Instance) -> dict[str, Any]:
         own = [path for path in before.logs if path.is_relative_to(before.volume.datadir)]
