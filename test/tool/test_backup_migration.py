@@ -8,7 +8,7 @@ import pytest
 from backup_site import PATIENCE, PLACE, mariadb
 from scenario.wait import until
 
-pytestmark = [mariadb, pytest.mark.timed]
+pytestmark = pytest.mark.timed
 
 BACKUP_LOCK, TABLE_LOCK = "Waiting for backup lock", "Waiting for table metadata lock"
 LONGER_THAN_CLIENTS_WAIT = 10  # s
@@ -79,6 +79,7 @@ def columns(site) -> list[str]:
     return [row[0] for row in site.query("SHOW COLUMNS FROM shop.sold")]
 
 
+@mariadb
 def test_a_migration_waits_for_the_backup_while_commits_continue_and_both_finish(site, sessions):
     prepare_slow_share(site)
     backup = backup_under_its_lock(site)
@@ -95,6 +96,8 @@ def test_a_migration_waits_for_the_backup_while_commits_continue_and_both_finish
     assert (site.rows(), columns(site)) == ([1, 2, 3], ["id", "note"])
 
 
+# With MariaDB 10.11 the backup does not begin to copy while this ALTER waits.
+@pytest.mark.parametrize("site", ["trixie"], indirect=True)
 def test_the_backup_gives_way_when_clients_queue_behind_a_migration_that_waits_for_it(site, sessions):
     prepare_slow_share(site)
     site.query("CREATE TABLE shop.wide (id INT PRIMARY KEY) SELECT seq AS id FROM shop.seq_1_to_1000")
@@ -115,6 +118,7 @@ def test_the_backup_gives_way_when_clients_queue_behind_a_migration_that_waits_f
     assert "clients have waited 7 s for a table whose schema change waited" in error_of(site, backup)
 
 
+@mariadb
 def test_the_backup_gives_way_before_a_migration_times_out(site, sessions):
     prepare_slow_share(site, lock_wait_timeout=6)
     backup = backup_under_its_lock(site)
@@ -123,6 +127,7 @@ def test_the_backup_gives_way_before_a_migration_times_out(site, sessions):
     assert "half of lock_wait_timeout, which is 6 s" in error_of(site, backup)
 
 
+@mariadb
 def test_the_backup_waits_for_a_long_migration_while_commits_continue_and_all_finish(site, sessions):
     with site.connect() as gate, gate.cursor() as cursor:
         cursor.execute("DO GET_LOCK('gate', 0)")
