@@ -222,7 +222,8 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
         return _reported("hadb.verify", unchecked | {"nodes": report(away)}, away)
     findings = {proof: proofs.prove(proof, settings, facts) for proof in proofs.TOPICS}
     errors = takeover.with_own_codes((one for found in findings.values() for one in found), facts)
-    outages = takeover.of_service(facts, DOWN)
+    # A fresh check may have found the same as the monitor.
+    outages = [one for one in takeover.of_service(facts, DOWN) if one not in errors]
     findings["clients"] += outages
     result = dict.fromkeys(listed, "proven") | {
         proof: report(found) for proof, found in findings.items() if found

@@ -16,8 +16,9 @@ _SENTENCE = re.compile(r"(?:([\w.-]+), ([a-z-]+): )?(.*?)(?:\. What to do: (.*))
 
 def severity(code: str, is_active: bool) -> str:
     """Return a code's severity on a node. What is an outage on the active one only keeps the other from taking over."""
-    of_row = table.severity(code)
-    return ERROR if of_row == DOWN and not is_active else of_row
+    of_row, row = table.severity(code), table.row(code)
+    is_of_passive = not is_active and row is not None and row.concerns(is_active=False)
+    return ERROR if of_row == DOWN and is_of_passive else of_row
 
 
 def entries(found: Iterable[Finding], usual: str) -> list[Entry]:
