@@ -210,6 +210,7 @@ def restore_database(
         nonlocal extracted
         backup = route.backup
         staging.refuse_unfit(backup, server["version"])
+        replacement.earlier_dump(unfinished.read(able.volume.datadir), databases)
         # Binlogs may make a database that the backup lacks.
         there = backup.about.get("databases", databases)
         if not route.segments:

@@ -143,7 +143,9 @@ def test_a_restore_follows_binlogs_that_are_purged_while_it_is_prepared(site):
 
 def test_what_clients_commit_during_a_long_catch_up_is_replayed_before_the_stop(site):
     site.backup()
-    live, trial = (f"/run/real/mariadb --socket=/run/{one}/mysqld.sock" for one in ("mysqld", "hadb/backup"))
+    live, trial = (
+        f"/run/real/mariadb --skip-ssl --socket=/run/{one}/mysqld.sock" for one in ("mysqld", "hadb/backup")
+    )
     # Row 3 arrives while the copy is prepared, and row 4 while row 3 is replayed, which takes long.
     site.program(
         "commit", f'{live} -e "INSERT IGNORE INTO shop.sold (id) VALUES ($1); DO SLEEP(3 * ROW_COUNT())"'

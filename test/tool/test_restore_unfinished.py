@@ -53,6 +53,7 @@ def test_the_archive_alone_knows_of_an_unfinished_restore(site, sites):
     assert rebuilt.rows() == [1, 2, 3]
     assert rebuilt.restore("now")["half_restored"] == ["shop"]
     assert "`salt-run hadb.restore database=shop until=now replace=True`" in rebuilt.unfinished()
+    rebuilt.backup()
     done = rebuilt.restore_databases("shop", "now")
     assert (rebuilt.rows(), rebuilt.unfinished()) == ([1, 2, 3], "")
     assert done["old"].endswith(".incomplete.sql")
@@ -81,6 +82,28 @@ def test_a_restore_of_one_database_does_not_concern_another(site):
     with pytest.raises(Failed, match="an earlier restore of shop has not finished") as refusal:
         site.restore_databases("bar,shop", "now")
     assert offered(refusal)[0] == "shop"
+
+
+def test_a_restore_of_several_databases_is_finished_for_all_at_once(site):
+    site.query("CREATE DATABASE bar", "CREATE TABLE bar.t SELECT 7 AS id")
+    site.backup()
+    interrupt(site, "bar,shop")
+    with pytest.raises(Failed, match="first restore exactly database=bar,shop"):
+        site.restore_databases("shop", "now", test=True)
+
+
+def test_a_repeat_does_not_go_back_to_a_restore_that_was_repaired_by_hand(site):
+    site.backup()
+    interrupt(site)
+    (site.datadir / ".hadb-unfinished").unlink()
+    site.query("CREATE TABLE IF NOT EXISTS shop.sold (id INT PRIMARY KEY)")
+    site.insert(4, 5)
+    interrupt(site)
+    with pytest.raises(Failed, match="if you have repaired it by hand") as refusal:
+        site.restore_databases("shop", "now")
+    (dump,) = re.findall(r"hadb.restore (\S+) undo=True", str(refusal.value))
+    site.call("dbbackup.undo", PLACE, dump=dump)
+    assert (site.rows(), site.unfinished()) == ([4, 5], "")
 
 
 @pytest.mark.parametrize("who", ["archiver", "restore"])
@@ -139,11 +162,11 @@ def test_each_restore_and_undo_says_what_is_gone_or_empty(site):
 
     assert lines(done := site.restore_databases("shop")) == {"shop": there}
     assert lines(site.call("dbbackup.undo", PLACE, dump=done["old"])) == {"shop": back}
-    assert lines(site.restore()) == {
-        "shop": there,
-        "bar": "before: 1 table, 1 row; after: no tables; gone: t",
-    }
-    assert lines(site.call("dbbackup.undo", PLACE))["shop"] == back
+    whole = lines(site.restore())
+    assert whole["bar"] == "before: 1 table, 1 row; after: no tables; gone: t"
+    # MySQL's rows before a whole restore are estimates.
+    assert whole["shop"].endswith(there if site.flavour == "mariadb" else there.partition(";")[2])
+    assert lines(site.call("dbbackup.undo", PLACE))["shop"].endswith(back.partition(";")[2])
 
 
 def test_a_large_table_is_estimated_and_a_locked_one_holds_nothing_up(site):

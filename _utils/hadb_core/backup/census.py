@@ -25,19 +25,26 @@ _TABLES = (
 _OF_THE_SITE = "TABLE_SCHEMA NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')"
 
 
-def take(run_all: RunAll, socket: str, databases: Collection[str] = ()) -> Census | None:
-    """Count some databases, or all of the site's. ``None`` where the server does not tell: that stops no restore."""
+def take(
+    run_all: RunAll, socket: str, databases: Collection[str] = (), *, is_cautious: bool = False
+) -> Census | None:
+    """Count some databases, or all of the site's. ``None`` where the server does not tell: that stops no restore.
+
+    is_cautious
+        Take the server's estimates, and only look for a first row where they say 0.
+    """
     which = f"TABLE_SCHEMA IN ({', '.join(map(db_sql.text, databases))})" if databases else _OF_THE_SITE
     try:
         tables = db_client.query(run_all, _SESSION + _TABLES.format(which), socket)
-        counts = _counts(run_all, socket, tables)
+        limits = [int(not table["estimate"]) if is_cautious else _COUNTED for table in tables]
+        counts = _counts(run_all, socket, tables, limits)
     except HadbError:
         return None
     found: Census = {name: {} for name in databases}
     for number, table in enumerate(tables):
         rows = counts.get(number)
-        if rows == _COUNTED:
-            rows = max(_COUNTED, table["estimate"] or 0)
+        if rows == limits[number]:
+            rows = max(limits[number], table["estimate"] or 0)
         found.setdefault(table["database"], {})[table["name"]] = rows
     return found
 
@@ -64,12 +71,12 @@ def line(change: Mapping[str, Any]) -> str:
     return "; ".join(parts)
 
 
-def _counts(run_all: RunAll, socket: str, tables: list[dict[str, Any]]) -> dict[int, int]:
+def _counts(run_all: RunAll, socket: str, tables: list[dict[str, Any]], limits: list[int]) -> dict[int, int]:
     """Return the rows by a table's place in the list. One that is damaged or locked is left out."""
     statements = (
         f"SELECT JSON_OBJECT('table', {number}, 'rows', COUNT(*)) FROM (SELECT 1 FROM"
-        f" {db_sql.identifier(table['database'])}.{db_sql.identifier(table['name'])} LIMIT {_COUNTED}) AS first;\n"
-        for number, table in enumerate(tables)
+        f" {db_sql.identifier(table['database'])}.{db_sql.identifier(table['name'])} LIMIT {limit}) AS first;\n"
+        for number, (table, limit) in enumerate(zip(tables, limits, strict=True))
     )
     client = [*db_server.local_client(db_client.program(), socket), "--force"]
     said = run(run_all, client, stdin=_SESSION + "".join(statements), answers=ANY_ANSWER, timeout=_TIMEOUT)

@@ -7,7 +7,18 @@ import shutil
 import time
 from collections.abc import Collection
 
-from hadb_core.backup import binlog, commits, instance, making, manifest, progress, retention, room, share
+from hadb_core.backup import (
+    binlog,
+    commits,
+    instance,
+    making,
+    manifest,
+    progress,
+    retention,
+    room,
+    share,
+    timelines,
+)
 from hadb_core.backup.settings import Settings
 from hadb_core.effects import unfinished
 
@@ -39,11 +50,23 @@ def expire(site: Settings, volume: instance.Volume, keep: int, damaged: Collecti
         # What has a backup's name is whole.
         shutil.rmtree((catalog.directory / name).rename(making.draft_in(catalog.directory, filesystem)))
     # The archiver would copy these again, and they could not be purged until it has.
-    here = instance.look(volume, catalog, note=False)
-    on_volume = {here.timeline.name: binlog.number(here.logs[0].name)} if here and here.logs else {}
+    on_volume = _oldest_on_volume(volume, catalog)
     for timeline, first in gone.logs.items():
         _remove_logs(catalog, timeline, min(first, on_volume.get(timeline, math.inf)))
     return gone.backups
+
+
+def _oldest_on_volume(volume: instance.Volume, catalog: share.Catalog) -> dict[str, int]:
+    """Return the number of the volume's oldest binlog by timeline. After an undo it has those of several."""
+    here, logs = instance.look(volume, catalog, note=False), instance.logs_of(volume)
+    if not here or not logs:
+        return {}
+    oldest, found = binlog.number(logs[0].name), {}
+    for timeline in timelines.ancestry(here.history, here.timeline):
+        found[timeline.name] = max(oldest, timeline.first)
+        if timeline.first <= oldest:
+            break
+    return found
 
 
 def _remove_logs(catalog: share.Catalog, timeline: str, first_kept: float) -> None:
@@ -65,13 +88,18 @@ def _doubtful(catalog: share.Catalog) -> set[str]:
 
 
 def _damaged(catalog: share.Catalog, filesystem: str) -> list[str]:
-    """Verify a volume's backups from the newest on until one is good, and return those that were not."""
+    """Verify a volume's backups from the newest on, until a good one leads to the present; return the damaged ones."""
     own = {name for name, one in catalog.backups.items() if one.filesystem == filesystem}
-    damaged = []
+    present, damaged = timelines.seen(catalog.history, filesystem, math.inf)[:1], []
     for name in sorted(own - _doubtful(catalog), reverse=True):
+        backup = catalog.backups[name]
         try:
             manifest.verify(catalog.directory / name)
-            break
         except manifest.Damaged:
             damaged.append(name)
+            continue
+        if any(
+            backup.timeline == one.name or timelines.legs(catalog.history, backup, one) for one in present
+        ):
+            break
     return damaged

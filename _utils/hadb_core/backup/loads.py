@@ -63,23 +63,18 @@ def recorded(dumps: Mapping[str, str], written: float | None = None) -> dict[str
     return {name: Load(Path(dump).name, _saved_at(dump) or written) for name, dump in dumps.items()}
 
 
-def unfinished(
+def after(
     at_start: Mapping[str, Load],
     statements: Iterable[Statement],
-    live: Mapping[str, Load],
-    through: float,
-    last_commit: str,
+    live: Mapping[str, Load] | None = None,
+    through: float = 0.0,
 ) -> dict[str, Load]:
-    """Return the loads that are under way after some binlogs, by database.
+    """Return by database the loads that are under way after some binlogs, given those at their start.
 
-    at_start
-        Those of the backup that the binlogs follow.
-    live
-        Those that the data directory records. It alone knows of one that has no marks.
-    through, last_commit
-        Where the binlogs end. The name matters only if that commit is among the ``statements``.
+    live, through
+        The loads that the data directory records, which alone knows of one without marks; and when the binlogs end.
     """
-    found, unmarked = dict(at_start), dict(live)
+    found, unmarked = dict(at_start), dict(live or {})
     for statement in statements:
         if not (parts := _STATEMENT.fullmatch(statement.text)):
             continue
@@ -87,8 +82,7 @@ def unfinished(
         if parts["edge"] == _ENDS:
             found.pop(name, None)
         elif parts["edge"] == _BEGINS:
-            if name in unmarked and unmarked[name].dump == dump:
-                del unmarked[name]
+            unmarked = {other: load for other, load in unmarked.items() if load.dump != dump}
             # After a repeated restore the data from before the first one is still the last that was intact.
             found[name] = found.get(name, Load(dump, statement.commit.name))._replace(is_marked=True)
         elif parts["verb"] == "DROP" and not (name in found and found[name].is_marked):
@@ -97,7 +91,7 @@ def unfinished(
             if name in unmarked and not _is_before(statement.commit.time + 1, unmarked[name]):
                 found[name] = unmarked[name]
     begun = {name: load for name, load in unmarked.items() if not _is_before(through, load)}
-    return {name: load for name, load in {**begun, **found}.items() if load.before != last_commit}
+    return {**begun, **found}
 
 
 def _mark(database: str, exists: bool, words: str) -> str:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import math
-import shlex
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -13,16 +12,15 @@ from hadb_core import files
 from hadb_core.backup import commits, continuity, instance, loads, manifest, settings, share, timelines
 from hadb_core.backup.binlog import Position, Segment, Statement
 from hadb_core.backup.instance import Instance, Volume
+from hadb_core.backup.interruptions import Interruptions
 from hadb_core.backup.settings import Settings
-from hadb_core.backup.timelines import Backup, Timeline, told
+from hadb_core.backup.timelines import LIST, Backup, Timeline, told
 from hadb_core.database import db_binlog, db_config
-from hadb_core.effects import unfinished
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 
 LATEST = math.inf
 """As a moment: all that was written."""
-_LIST = "`salt-run hadb.backup test=True` lists what can be restored"
 
 
 class Route(NamedTuple):
@@ -96,7 +94,7 @@ class Recovery:
         """
         if name and name not in self.catalog.backups:
             why = f": {self.skipped[name]}" if name in self.skipped else ""
-            raise Refused(f"{self.catalog.directory} has no usable backup {name}{why}", _LIST)
+            raise Refused(f"{self.catalog.directory} has no usable backup {name}{why}", LIST)
         if isinstance(until, str):
             routes = self._through(until, name)
         else:
@@ -107,7 +105,7 @@ class Recovery:
                 return route
             except manifest.Damaged as damage:
                 self.skipped[route.backup.name] = str(damage)
-        raise Refused(f"the backup is damaged{self._skipped()}", f"name another one; {_LIST}")
+        raise Refused(f"the backup is damaged{self._skipped()}", f"name another one; {LIST}")
 
     def summary(self) -> dict[str, Any]:
         """Return what ``dbbackup.catalog`` does."""
@@ -205,14 +203,22 @@ class Recovery:
         self, databases: Sequence[str], routes: Iterator[Route], name: str, until: float | str | None
     ) -> Iterator[Route]:
         """Yield routes with what is half loaded at their end. Raises Refused where one of ``databases`` is."""
-        for route in (one._replace(half_loaded=self._half_loaded(one)) for one in routes):
+        interruptions = Interruptions(self.history, self.catalog, self.instance)
+        route: Route | None = next(routes)
+        while route:
+            route = route._replace(half_loaded=interruptions.at_end(route))
             half = {one: load for one, load in route.half_loaded.items() if one in databases}
             if not half:
                 yield route
+                route = next(routes, None)
                 continue
             before = next(iter(half.values())).before
-            if until != LATEST or not before or not self._is_repeated(route, databases):
-                raise _refusal_of_half(route, half, until)
+            # A backup that was made during the load comes after its mark, which says exactly where to stop.
+            if route.backup.about.get("unfinished") and (older := _next_unless_refused(routes)):
+                route = older
+                continue
+            if until != LATEST or not before or not interruptions.is_repeated(route, databases):
+                raise interruptions.refusal(route, half, until)
             if isinstance(before, str):
                 # Another timeline may have a commit of that name.
                 on = [timeline for timeline, one in route.on_databases if one.commit.name == before]
@@ -222,42 +228,6 @@ class Recovery:
             for one in self._leaving_intact(databases, shorter, name, before):
                 yield one._replace(stops_early=True)
             return
-
-    def _half_loaded(self, route: Route) -> dict[str, loads.Load]:
-        if not route.segments:
-            return loads.recorded(route.backup.about.get("unfinished", {}))
-
-        def order(timeline: str, position: Position | None) -> tuple[float, Position]:
-            return self._began(timeline), position or Position(0, 0)
-
-        # The last backup on the way knows best: an operator may have repaired a database by hand before it.
-        end = Timeline("", parent=route.timeline, fork=route.end)
-        on_the_way = timelines.bases(self.history, self.catalog.backups.values(), end, LATEST)
-        base = max([route.backup, *on_the_way], key=lambda one: order(one.timeline, one.position))
-        statements = [
-            one
-            for timeline, one in route.on_databases
-            if order(timeline, Position(one.number, one.commit.end)) > order(base.timeline, base.position)
-        ]
-        live = timelines.ancestry(self.history, self.instance.timeline) if self.instance else ()
-        leads_to_live_data = any(one.name == route.timeline for one in live)
-        last = statements[-1] if statements else None
-        return loads.unfinished(
-            loads.recorded(base.about.get("unfinished", {})),
-            statements,
-            self._live_loads() if leads_to_live_data else {},
-            route.through,
-            last.commit.name if last and (last.number, last.commit.end) == route.end else "",
-        )
-
-    def _live_loads(self) -> dict[str, loads.Load]:
-        return loads.recorded(unfinished.read(self.volume.datadir), unfinished.since(self.volume.datadir))
-
-    def _is_repeated(self, route: Route, databases: Sequence[str]) -> bool:
-        """Return whether one restore has left all these databases half loaded, and nobody has repaired them since."""
-        live = self._live_loads()
-        dumps = {load.dump for name, load in route.half_loaded.items() if name in databases}
-        return len(dumps) == 1 and all(name in live and name in route.half_loaded for name in databases)
 
     def _omissions(self, route: Route) -> list[str]:
         """Return the settings that have kept commits out of the binlogs of a route."""
@@ -290,7 +260,7 @@ class Recovery:
         listed = " or ".join(f"{one.name} ({one.origin})" for one in others.values())
         when = "" if moment == LATEST else f" that was complete by {told(moment)}"
         what = "backups of several volumes" if newest else f"no backup of this cluster{when}"
-        remedy = f"name the backup that you mean, such as {listed}" if others else _LIST
+        remedy = f"name the backup that you mean, such as {listed}" if others else LIST
         raise Refused(f"{self.catalog.directory} has {what}{self._skipped()}", remedy)
 
     def _may_be_ours(self, backup: Backup) -> bool:
@@ -304,7 +274,7 @@ class Recovery:
         found = [one for one in found if one.about.get("unfinished", {}).keys().isdisjoint(intact)] or found
         if not found:
             raise Refused(
-                f"no backup belongs to the database's current timeline{self._skipped()}", f"name one; {_LIST}"
+                f"no backup belongs to the database's current timeline{self._skipped()}", f"name one; {LIST}"
             )
         return Route(found[0], [], found[0].timeline, found[0].position, found[0].copied)
 
@@ -314,7 +284,7 @@ class Recovery:
         logs, every = continuity.Logs(self.catalog, self.instance), on or self.timelines_of(filesystem)
         hits = {one: hit for one in sorted(every) if (hit := commits.find(logs.paths(one), commit))}
         if not hits:
-            raise Refused(f"no binlog has a commit {commit}{self._skipped()}", _LIST)
+            raise Refused(f"no binlog has a commit {commit}{self._skipped()}", LIST)
         if len(hits) > 1:
             # Before 1.1 each restore began the GTIDs again.
             dates = " and ".join(told(found.time) for _, found in hits.values())
@@ -325,7 +295,7 @@ class Recovery:
         bases = timelines.bases(self.history, backups, target, LATEST)
         if not bases:
             source = f"backup {name}" if name else "any backup"
-            raise Refused(f"no binlogs lead from {source} to commit {commit}{self._skipped()}", _LIST)
+            raise Refused(f"no binlogs lead from {source} to commit {commit}{self._skipped()}", LIST)
         for backup in bases:
             route = self._along(logs, backup, timelines.legs(self.history, backup, target)[:-1], LATEST)
             if route.hole:
@@ -349,7 +319,7 @@ class Recovery:
             ends = [one.end for one in self.windows(filesystem) if one.end <= until]
             raise Refused(
                 f"no binlogs lead from {f'backup {name}' if name else 'any backup'} to {when}{self._skipped()}",
-                _instead(ends[-1]) if ends else _LIST,
+                _instead(ends[-1]) if ends else LIST,
             )
         logs = continuity.Logs(self.catalog, self.instance)
         for backup in bases:
@@ -390,7 +360,7 @@ class Recovery:
         route = Route(backup, [], backup.timeline, backup.position, backup.copied)
         for leg in legs:
             got = logs.follow(leg, LATEST if leg.stop else until, sealed="format" in backup.about)
-            through = max(got.through, backup.copied, self._began(leg.timeline))
+            through = max(got.through, backup.copied, timelines.began(self.history, leg.timeline))
             segments = route.segments + got.segments
             on_databases = (*route.on_databases, *((leg.timeline, one) for one in got.on_databases))
             route = Route(backup, segments, leg.timeline, got.end, through, got.hole, got.doubt, on_databases)
@@ -400,7 +370,7 @@ class Recovery:
 
     def _nearest(self, route: Route) -> str:
         """Return what can be restored where a route ends too early."""
-        last, began = commits.last(route.segments), self._began(route.timeline)
+        last, began = commits.last(route.segments), timelines.began(self.history, route.timeline)
         # A second before its timeline began, clients saw other data.
         whole_seconds = (
             _instead(route.through)
@@ -408,9 +378,6 @@ class Recovery:
             else f"leave `until` out, which restores backup {route.backup.name} alone"
         )
         return whole_seconds + (f"; until={last.name} has all that is there" if last else "")
-
-    def _began(self, timeline: str) -> float:
-        return self.history.get(timeline, timelines.by_name(timeline)).began
 
     def _skipped(self) -> str:
         return "".join(f"; {name} is skipped: {why}" for name, why in self.skipped.items())
@@ -422,19 +389,10 @@ def of(run_all: RunAll, directory: str, datadir: str, *, note: bool) -> Recovery
     return Recovery(catalog, settings.read(), volume, instance.look(volume, catalog, note=note))
 
 
-def _refusal_of_half(route: Route, half: Mapping[str, loads.Load], until: float | str | None) -> Refused:
-    names, first = ", ".join(half), next(iter(half.values()))
-    if not until:
-        found = f"backup {route.backup.name} was made while {names} was half restored"
-        return Refused(found, f"name an earlier one; {_LIST}")
-    same = shlex.quote(",".join(name for name, load in half.items() if load.dump == first.dump))
-    command = f"`salt-run hadb.restore database={same} {first.until} replace=True`"
-    by_hand = "; if you have repaired it by hand, run `salt-run hadb.backup` first" if until == LATEST else ""
-    return Refused(
-        f"an earlier restore of {names} has not finished at that point, so tables or rows are missing",
-        (f"{command} restores what was there before it" if first.before else f"go further back; {_LIST}")
-        + by_hand,
-    )
+def _next_unless_refused(routes: Iterator[Route]) -> Route | None:
+    with contextlib.suppress(Refused):
+        return next(routes, None)
+    return None
 
 
 def _instead(moment: float) -> str:

@@ -38,19 +38,19 @@ def archive_last_binlogs(archiver: archive.Archiver, catalog: share.Catalog, her
     # Without a backup, retention has removed that timeline, and would again.
     if not timelines.bases(old.history, catalog.backups.values(), old.timeline, math.inf):
         return False
-    # Outside the data directory, the binlogs of both lie side by side.
-    own = [
-        path
-        for path in old.logs
-        if path.is_relative_to(old.volume.datadir) or binlog.number(path.name) < here.timeline.first
-    ]
-    archiver.catch_up(old._replace(logs=own, at=here.timeline.began))
+    archiver.catch_up(old._replace(at=here.timeline.began))
     return True
 
 
 def _replaced_by(volume: Volume, successor: Instance | None) -> Instance | None:
     pattern = place(volume.datadir, successor)
     newest = max(pattern.parent.glob(pattern.name), default=None)
-    return (
-        instance.look(volume._replace(datadir=newest), share.Catalog(Path()), note=False) if newest else None
+    if not newest or not (
+        old := instance.look(volume._replace(datadir=newest), share.Catalog(Path()), note=False)
+    ):
+        return None
+    # Outside the data directory, the binlogs of both lie side by side.
+    end = successor.timeline.first if successor else math.inf
+    return old._replace(
+        logs=[one for one in old.logs if one.is_relative_to(newest) or binlog.number(one.name) < end]
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +31,23 @@ def way_back(old: str | Path) -> str:
         return "no dump has the old data"
     what = "that incomplete" if str(old).endswith(safety.INCOMPLETE) else "the old"
     return f"{unfinished.undo_command(old)} brings {what} data back"
+
+
+def earlier_dump(record: Mapping[str, str], databases: Collection[str]) -> str | None:
+    """Return the safety dump of an unfinished restore of these databases, which stays their way back.
+
+    ``None`` where the ``record`` has no such restore, ``""`` where that has no dump. Raises Refused where it was of
+    other databases: its dump would lack some, or an undo would replace some that are in use again.
+    """
+    earlier = {record.get(name) for name in databases}
+    last = max(old or "" for old in earlier)
+    names = [name for name, old in record.items() if old == last]
+    if len(earlier) > 1 or (last and set(names) != set(databases)):
+        raise Refused(
+            f"an earlier restore of {', '.join(names)} has not finished",
+            f"first restore exactly database={','.join(names)}" + (f", or {way_back(last)}" if last else ""),
+        )
+    return earlier.pop()
 
 
 class Replacement:
@@ -68,7 +85,8 @@ class Replacement:
 
         After a failure it loads that file. Raises HadbError, with the command for it where that fails too.
         """
-        earlier = self._earlier_dump(dump)
+        is_undo = str(dump.path) in map(self._unfinished.get, self._databases)
+        earlier = str(dump.path) if is_undo else earlier_dump(self._unfinished, self._databases)
         is_half = earlier is not None
         self._require_room(dump.cost)
         self._refuse_locked()
@@ -97,24 +115,6 @@ class Replacement:
             saved.path.unlink()
             return ""
         return str(saved.path) if old in ("", str(dump.path)) else old
-
-    def _earlier_dump(self, dump: dumps.Dump) -> str | None:
-        """Return the way back of an unfinished restore of these databases, which stays the way back.
-
-        ``None`` where there is no such restore, ``""`` where it has no dump.
-        """
-        earlier = {self._unfinished.get(name) for name in self._databases}
-        if str(dump.path) in earlier:
-            return str(dump.path)
-        # No one dump would have the old data of all of them.
-        if len(earlier) > 1:
-            last = max(old or "" for old in earlier)
-            names = [name for name, old in self._unfinished.items() if old == last]
-            raise Refused(
-                f"an earlier restore of {', '.join(names)} has not finished",
-                "first restore that alone" + (f", or {way_back(last)}" if last else ""),
-            )
-        return earlier.pop()
 
     def _load(self, dump: dumps.Dump) -> None:
         if skipped := dumps.load(self._run_all, dump, self._socket, self._volume):

@@ -19,6 +19,7 @@ STAMP = re.compile(r"\d{4}-\d\d-\d\dT\d{6}Z")
 NAME = re.compile(rf"log-(.*)-(first|{STAMP.pattern})")
 AS_IN_BINLOGS = re.compile(r"#?(\d\d)(\d\d)(\d\d) +(\d\d?):(\d\d:\d\d)")
 """A time as ``mariadb-binlog`` prints it."""
+LIST = "`salt-run hadb.backup test=True` lists what can be restored"
 # MariaDB's GTID, unless it is a date; MySQL's; a binlog and an offset.
 _COMMIT = re.compile(r"(?!\d{4}-\d\d-\d\d$)\d+-\d+-\d+|[0-9a-f-]{36}:\d+|[\w.-]+\.\d{6,}:\d+")
 
@@ -134,6 +135,11 @@ def by_name(name: str) -> Timeline:
     """Return what its name alone tells of a timeline, which is all that backup format 1 recorded."""
     found = STAMP.search(name)
     return Timeline(name, stamped(found[0]) if found else 0.0)
+
+
+def began(history: History, name: str) -> float:
+    """Return from when on clients saw a timeline."""
+    return history.get(name, by_name(name)).began
 
 
 def following(history: History, filesystem: str, now: float) -> Timeline:

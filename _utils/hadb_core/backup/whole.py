@@ -108,7 +108,7 @@ class Restore:
             return Timeline("", parent=route.timeline, fork=route.end, backup=route.backup.name)
 
         early = None if follows else complete()
-        before = self._census()
+        before = self._census_before()
         route = self._closed_in(route, until or LATEST) if follows else route
         try:
             done = self._exchange(self._volume._replace(datadir=self._draft), lambda: early or complete())
@@ -126,7 +126,7 @@ class Restore:
 
     def undo(self, before: Instance) -> dict[str, Any]:
         """Put what :meth:`put_aside` has found back in place; return ``old``, ``downtime`` and ``contents``."""
-        counted = self._census()
+        counted = self._census_before()
         untrusted.touch(before.volume.datadir / _UNDOING)
         with self._ending_undo():
             done = self._put_back(before)
@@ -235,6 +235,10 @@ class Restore:
                 archiver.catch_up(what if site.log else what._replace(logs=[]))
         except (HadbError, OSError) as error:
             self.warnings.append(f"the last binlogs are not archived: {error}")
+
+    def _census_before(self) -> census.Census | None:
+        # The data may be damaged, and MySQL aborts when it reads a damaged page.
+        return census.take(self._run_all, self._server.socket, is_cautious=trial.flavour() == "mysql")
 
     def _census(self) -> census.Census | None:
         return census.take(self._run_all, self._server.socket)
