@@ -289,7 +289,8 @@ class Model:
         # The other database goes on meanwhile.
         self.site.query(f"INSERT INTO other.steps VALUES ({-self.step})")
         self.now = self.now._replace(other=self.other())
-        in_between = self.dice.choice([written(tick()), self.site.last_commit()])
+        moment = tick()
+        in_between = self.dice.choice([written(moment), self.site.last_commit()])
         self.note_passed_binlogs()
         meanwhile = self.dice.choice(
             ["catch_up", "catch_up", "kill", "back_up_half", "restore_half", "copy_half"]
@@ -302,7 +303,7 @@ class Model:
         self.seen[f"{step} of a load, {form}"] += 1
         if self.dice.random() < 0.5:
             self.note()
-            self.revisit(in_between, intact)
+            self.revisit(in_between, moment, intact)
 
     def back_up_half(self) -> None:
         self.site.backup(keep=1)
@@ -372,14 +373,14 @@ class Model:
             self.seen["sent before a load"] += 1
             return self.site.restore_databases("shop", offered[1])
 
-    def revisit(self, until: str, intact: State) -> None:
+    def revisit(self, until: str, moment: int, intact: State) -> None:
         """A point in the middle of a load gives what was there before it, also when that is long finished."""
         self.catch_up()
         try:
             self.restore_or_follow_the_refusal(until=until, replace=True)
         except Failed as refusal:
             print(" ", refusal)
-            assert self.seen["jumps"] or self.has_reason("", int(time.time()), intact), refusal
+            assert self.seen["jumps"] or self.has_reason("", moment, intact), refusal
         else:
             self.expect_shop(intact)
 
