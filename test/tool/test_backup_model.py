@@ -397,6 +397,8 @@ class Model:
             step, wanted = "start", wanted if at == "start" else old
             if "mysqld" not in self.site.servers():
                 self.site.start()
+            # The old data is removed below, perhaps before the archiver has come to its last binlog.
+            self.unarchived.add(old.way[-1][1:])
         self.expect(wanted)
         if step == "interrupt_undo":
             self.site.interrupt("start", "dbbackup.undo")
@@ -434,6 +436,7 @@ class Model:
             )
             assert is_in_doubt or self.has_reason(name, target, wanted), refusal
             assert self.identity() == before, "it refused, and changed something"
+            assert not self.site.datadir.with_suffix(".hadb-partial").exists()
             self.seen["refused"] += 1
             if offered := re.search(r"until='([^']+)'", str(refusal)):
                 self.accept(int(datetime.datetime.fromisoformat(offered[1]).timestamp()))
@@ -447,7 +450,7 @@ class Model:
             assert self.seen["jumps"] or any(isinstance(one, str) for one in self.damaged), refusal
 
     def identity(self) -> tuple:
-        return self.site.rows(), self.site.log(), sorted((self.site.work / "dbmnt").iterdir())
+        return self.site.rows(), self.site.log(), sorted((self.site.work / "dbmnt").glob("mysql.before-*"))
 
     def has_reason(self, name: str, target: int | str, wanted: State) -> bool:
         if name:

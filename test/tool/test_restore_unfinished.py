@@ -114,8 +114,9 @@ def test_the_last_binlogs_before_a_killed_whole_restore_are_archived(site, who):
     if who == "archiver":
         site.start()
         site.wait_told('"ok"')
-    site.restore("now")
+    done = site.restore("now")
     assert site.rows() == [1, 2, 3]
+    assert site.call("dbbackup.undo", PLACE, test=True)["name"] == done["old"]
 
 
 @pytest.mark.parametrize("has_half_backup", [False, True])

@@ -114,7 +114,8 @@ class Restore:
             done = self._exchange(self._volume._replace(datadir=self._draft), lambda: early or complete())
         except exchange.NoStart as error:
             raise HadbError(f"{error}. {self._rolled_back()}") from None
-        return {**done, "through": route.through, "contents": census.compared(before, self._census())}
+        contents = census.compared(before, self._census())
+        return {**done, "old": self._way_back(done["old"]), "through": route.through, "contents": contents}
 
     def put_aside(self) -> Instance:
         """Return the instance that the last restore has replaced. Raises Refused where it is gone."""
@@ -165,6 +166,16 @@ class Restore:
         """Have the restored data say so if it is of a time when databases were half loaded."""
         unfinished.write(self._draft, dumps)
         self.warnings += map(str, unfinished.findings(dumps))
+
+    def _way_back(self, old: str) -> str:
+        """Return where the data is that an undo would bring back, given what this restore has put aside."""
+        with contextlib.suppress(Refused):
+            if (served := str(self.put_aside().volume.datadir)) != old:
+                self.warnings.append(
+                    f"{old} is what an interrupted restore left; remove it with the old data"
+                )
+                return served
+        return old
 
     def _rolled_back(self) -> str:
         here = self._look()
