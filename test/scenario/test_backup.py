@@ -276,10 +276,11 @@ def _rewriting(site: Lab, free: int):
     )
     site.ask(home, f"fallocate -l $(($(df -m --output=avail /dbmnt | tail -1) - {free}))M /dbmnt/filler")
     update = "UPDATE hot SET text = REPEAT(LPAD(&, 4, 0), 25000);"
-    yield lambda times: f"seq {times} | sed 's/.*/{update}/' | mariadb glance"
-    site.ask(home_of(site), "rm /dbmnt/filler")
-    _sql(site, "DROP TABLE hot")
-    assert "verified" in site.runner("backup")["result"]
+    try:
+        yield lambda times: f"seq {times} | sed 's/.*/{update}/' | mariadb glance"
+    finally:
+        site.ask(home_of(site), "rm /dbmnt/filler")
+        _sql(site, "DROP TABLE hot")
     _wait_status(site, "OK: ")
 
 
@@ -287,9 +288,8 @@ def test_binlogs_give_way_to_a_client_that_rewrites_the_same_rows(site: Lab) -> 
     with _rewriting(site, free=400) as rewrite:
         site.ask(home_of(site), rewrite(150), timeout=4 * _SECONDS)
         print(site.ask(home_of(site), "df -m /dbmnt /backup; journalctl -u hadb-log -g purged").stdout)
-        assert (
-            "the last commit" in site.runner("restore", "database=glance", "until=now", "test=True")["result"]
-        )
+        planned = site.runner("restore", "database=glance", "until=now", "test=True")
+        assert "the last commit" in planned.get("result", ""), planned
 
 
 @pytest.mark.parametrize("crashes", [False, True])

@@ -68,6 +68,9 @@ class Logs:
             start = leg.start.offset if number == leg.start.number else 0
             scan = functools.partial(binlog.scan, resume=start if resumes else 0, since=start, until=until)
             log = _best(copies[number], self._glance or scan)
+            # The server's own may have been archived and purged since they were listed.
+            if purged := [path for path in copies[number] if path in own and not path.exists()]:
+                log = _best([self._catalog.directory / leg.timeline / purged[0].name], self._glance or scan)
             if not log:
                 found.hole = f"binlog {number} of {leg.timeline} is missing"
                 return found
