@@ -312,12 +312,12 @@ def test_the_runbooks_step_gets_a_full_volume_going_again(site: Lab, crashes: bo
             _wait_status(site, "DOWN: ")
             until(lambda: "is full" in site.runner("status")["cluster"], _SECONDS, "it does not say why")
             print(site.runner("status")["cluster"])
-        site.ask(home, "systemctl start hadb-log")
         holder = next(
             one for one in site.nodes if not site.ask(one, "mountpoint /dbmnt", check=False).returncode
         )
         site.ask(holder, f"{step}\nrm -f /dbmnt/ibtmp1", timeout=_SECONDS)
-        _sql(site, "UPDATE hot SET text = 'goes on'")
+        _sql(site, "UPDATE hot SET text = 'goes on' WHERE seq = 1")
+        site.ask(home, "systemctl start hadb-log")
 
 
 def test_a_snapshot_of_a_local_directory_is_fetched_onto_nfs(site: Lab, tmp_path) -> None:

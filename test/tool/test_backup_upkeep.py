@@ -92,7 +92,7 @@ def test_a_binlog_that_a_replica_reads_is_not_purged(small):
 
 @pytest.mark.timed
 @pytest.mark.parametrize("is_killed", [False, True])
-def test_removing_the_reserve_lets_the_server_of_a_full_volume_go_on_or_start(small, is_killed):
+def test_the_reserve_lets_the_server_of_a_full_volume_go_on_or_start(small, is_killed):
     reserve = small.datadir.parent / reserve_file.NAME
     small.backup()
     rewrite(small, 200)
@@ -100,7 +100,6 @@ def test_removing_the_reserve_lets_the_server_of_a_full_volume_go_on_or_start(sm
     until(reserve.exists, PATIENCE, "no reserve is made", 0.1)
     small.stop_archiver()
     small.fill(small.datadir.parent, 4096)
-    small.start_archiver()
 
     def write():
         with contextlib.suppress(pymysql.Error):
@@ -116,9 +115,9 @@ def test_removing_the_reserve_lets_the_server_of_a_full_volume_go_on_or_start(sm
         small.kill()
         os.truncate(small.datadir / "ibtmp1", 0)
         (small.datadir.parent / "more").write_bytes(bytes(files.room(small.datadir)))
-    reserve.unlink()
-    if is_killed:
+        reserve.unlink()
         small.start()
+    small.start_archiver()
     writer.join(PATIENCE)
     small.insert(3)
     until(lambda: files.room(small.datadir) > 100 * MIB, PATIENCE, "no binlog gives way", 0.1)

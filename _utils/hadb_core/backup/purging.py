@@ -13,7 +13,7 @@ from pathlib import Path
 from hadb_core import untrusted
 from hadb_core.backup import binlog, instance, share, timelines
 from hadb_core.database import db_sql
-from hadb_core.effects import db_client
+from hadb_core.effects import db_client, reserve_file
 from hadb_core.process import RunAll
 from hadb_core.storage import storage_ready
 
@@ -21,6 +21,10 @@ from hadb_core.storage import storage_ready
 _CROWDED = 80
 _TIMEOUT = 30  # s
 _INDEX = "SELECT JSON_OBJECT('path', @@log_bin_index);\n"
+_REPLICAS = (
+    "SELECT JSON_OBJECT('count', COUNT(*)) FROM information_schema.PROCESSLIST"
+    " WHERE COMMAND LIKE 'Binlog Dump%';\n"
+)
 # MariaDB remembers that a replica has needed a binlog, also when the replica has left. Setting this variable makes it
 # look again (can_purge_log in log.cc).
 _FORGET_REFUSAL = (
@@ -37,8 +41,7 @@ def make_room(run_all: RunAll, volume: instance.Volume, directory: str, socket: 
     """
     _, used, free = shutil.disk_usage(volume.datadir)
     lacking = used - (used + free) * _CROWDED // 100
-    # On a full volume each PURGE would hang, and keep its connection.
-    if lacking <= 0 or free < storage_ready.NO_ROOM:
+    if lacking <= 0:
         return []
     here = instance.look(volume, share.Catalog(Path(directory)), note=False)
     if not here or len(instance.logs_of(volume)) < 2:
@@ -47,10 +50,22 @@ def make_room(run_all: RunAll, volume: instance.Volume, directory: str, socket: 
     while lacking > 0 and count < len(logs) - 1 and _is_archived(logs[count], here, Path(directory)):
         lacking -= logs[count].stat().st_size
         count += 1
-    if count:
+    if count and (free >= storage_ready.NO_ROOM or _release_reserve(run_all, volume, socket)):
         purge = f"{_FORGET_REFUSAL}PURGE BINARY LOGS TO {db_sql.text(logs[count].name)};\n"
         db_client.execute(run_all, purge, socket, timeout=_TIMEOUT)
     return [log.name for log in logs[:count] if not log.exists()]
+
+
+def _release_reserve(run_all: RunAll, volume: instance.Volume, socket: str) -> bool:
+    """Make room for a PURGE, which would hang on a full volume, and return whether there is room.
+
+    A replica may keep it from freeing anything. The reserve then stays for the operator.
+    """
+    reserve = reserve_file.path_of(volume.datadir)
+    if not reserve.exists() or db_client.query(run_all, _REPLICAS, socket)[0]["count"]:
+        return False
+    reserve.unlink()
+    return True
 
 
 def _indexed(run_all: RunAll, volume: instance.Volume, socket: str) -> list[Path]:
