@@ -84,13 +84,13 @@ def outgrown(settings: Mapping[str, str], data: int, available: int) -> Iterator
 
 
 def redo_for(pool: int) -> str:
-    """Return the size of redo log that suits a buffer pool of ``pool`` bytes, such as ``1G``; ``""`` if the default does."""
+    """Return the redo log that suits a buffer pool of ``pool`` bytes, such as ``1G``; ``""`` if the default does."""
     suited = min(pool // _POOL_PER_REDO, _MOST_REDO)
     return _as_setting(suited) if suited >= _LEAST_REDO else ""
 
 
 def small_redo(settings: Mapping[str, str], *, is_built: bool = True) -> Iterator[Finding]:
-    """Yield that the buffer pool was raised and the redo log was not. Any size above the default is the site's choice."""
+    """Yield that the buffer pool was raised and the redo log was not. A size above the default is a choice."""
     pool = buffers(settings)[_POOL]
     name = next((one for one in _REDO if one in settings), _REDO[-1])
     redo = size(settings.get(name, ""))
