@@ -10,6 +10,8 @@ from typing import NamedTuple
 from hadb_core.errors import Unreadable
 
 FILE = "/proc/self/mountinfo"
+# With fewer bytes free on the volume, writes have stopped.
+NO_ROOM = 1 << 20
 _OCTAL = re.compile(r"\\([0-7]{3})")
 
 

@@ -10,12 +10,11 @@ import math
 import shutil
 from pathlib import Path
 
-from hadb_core import untrusted
+from hadb_core import mounts, untrusted
 from hadb_core.backup import binlog, instance, share, timelines
 from hadb_core.database import db_sql
 from hadb_core.effects import db_client, reserve_file
 from hadb_core.process import RunAll
-from hadb_core.storage import storage_ready
 
 # Percent of the volume in use. The status warns from 85 on.
 _CROWDED = 80
@@ -50,7 +49,7 @@ def make_room(run_all: RunAll, volume: instance.Volume, directory: str, socket: 
     while lacking > 0 and count < len(logs) - 1 and _is_archived(logs[count], here, Path(directory)):
         lacking -= logs[count].stat().st_size
         count += 1
-    if count and (free >= storage_ready.NO_ROOM or _release_reserve(run_all, volume, socket)):
+    if count and (free >= mounts.NO_ROOM or _release_reserve(run_all, volume, socket)):
         purge = f"{_FORGET_REFUSAL}PURGE BINARY LOGS TO {db_sql.text(logs[count].name)};\n"
         db_client.execute(run_all, purge, socket, timeout=_TIMEOUT)
     return [log.name for log in logs[:count] if not log.exists()]

@@ -10,7 +10,7 @@ import functools
 import sys
 import time
 
-from hadb_core import files, notices
+from hadb_core import files, mounts, notices
 from hadb_core.backup import (
     archive,
     attempts,
@@ -32,7 +32,6 @@ from hadb_core.checks import listing
 from hadb_core.effects import daemon, places
 from hadb_core.errors import HadbError, reason
 from hadb_core.process import directly
-from hadb_core.storage import storage_ready
 
 _TICK = 1  # s
 _REPUBLISH = 10  # s; Pacemaker forgets attributes when it restarts
@@ -70,7 +69,7 @@ class Watch:
         known.failure, known.unlogged = attempt.get("error", ""), site.log and not volume.basename
         is_archived = site.log and bool(volume.basename)
         # On a full volume this question would hang behind a commit, just when archiving is the way out.
-        if files.room(volume.datadir) >= storage_ready.NO_ROOM:
+        if files.room(volume.datadir) >= mounts.NO_ROOM:
             known.omissions = tuple(omissions.of_server(directly, site.socket)) if is_archived else ()
         catalog, needed = share.catalog(site.directory), making.size_of(volume)
         names = {name for name in (*catalog.backups, *catalog.unreadable) if timelines.STAMP.fullmatch(name)}

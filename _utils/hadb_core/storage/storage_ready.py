@@ -8,11 +8,10 @@ from typing import Any
 
 from hadb_core.errors import Unreadable
 from hadb_core.findings import Finding, finding
+from hadb_core.mounts import NO_ROOM
 
 # Percent of a filesystem or of its inodes in use: worth a word, and as good as full.
 _HIGH, _FULL = 85, 97
-NO_ROOM = 1 << 20
-"""With fewer bytes free on the volume, writes have stopped."""
 # Not "delete data": that frees no space, and writes more binlog.
 _GROW = "add a LUN and run `salt-run state.orchestrate hadb.orch.grow`"
 # multipathd's words for a path that its checker gave up (libmultipath/checkers.c).

@@ -107,11 +107,25 @@ def test_the_copy_off_the_site_is_made_listed_and_fetched(nodes: FakeMaster, run
     assert "only for a fetch" in runner.offsite(snapshot="5c1f09be")["error"]
 
 
+@pytest.mark.parametrize(
+    ("ping", "words"), [({}, "no answer from"), ({"db1": True}, "ended without a result")]
+)
+def test_a_job_that_died_is_told_from_a_silent_minion(nodes: FakeMaster, runner, ping, words) -> None:
+    nodes.answers |= {"dbbackup_undo": {}, "test_ping": ping}
+    assert words in runner.restore(undo=True)["error"]
+
+
+def test_a_restore_that_leaves_a_database_half_restored_fails(nodes: FakeMaster, runner) -> None:
+    nodes.answers["dbbackup_restore"]["db1"]["half_restored"] = ["glance"]
+    done = runner.restore()
+    assert done["result"].endswith("but glance is half restored") and done["retcode"] == 1
+
+
 def test_what_cannot_be_done_is_refused_with_the_remedy(nodes: FakeMaster, runner) -> None:
     assert "'yesterday', not a date and time" in runner.restore(until="yesterday")["error"]
     assert "no restic repository" in runner.offsite()["error"]
     assert "takes no backup" in runner.restore(NAME, undo=True)["error"]
-    nodes.answers["dbbackup_restore"] = {}
+    nodes.answers |= {"dbbackup_restore": {}, "test_ping": {}}
     assert "`crm resource start db-server`" in runner.restore()["error"]
     del nodes.settings["backup"]["directory"]
     assert "`hadb:backup:directory: /backup`" in runner.backup()["error"]

@@ -173,7 +173,7 @@ def test_room_is_told_before_it_ends_and_where_it_has_ended() -> None:
         [
             (
                 "/dbmnt is full: 97 % of its space is in use",
-                "add a LUN and run `hadb.orch.grow`, or delete data",
+                "remove old data (*.before-*) from it, or add a LUN and run `salt-run state.orchestrate hadb.orch.grow`",
                 False,
             )
         ]
