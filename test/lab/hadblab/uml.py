@@ -40,7 +40,7 @@ def kernel_of(run: RunDir, record: Record, topology: Topology, node: Node) -> Ke
         "con=null", "con0=null,fd:1", "ssl=null",
         f"systemd.hostname={node.name}",
         f"systemd.machine_id={machine_id(node)}",
-        "lsm=apparmor", "apparmor=1",
+        "lsm=yama,apparmor", "apparmor=1",
         *(_card(node, position, card.network) for position, card in enumerate(node.interfaces)),
         # Last, where the process is known by them.
         f"umid={node.name}", f"uml_dir={run.kernels}",
