@@ -31,6 +31,7 @@ nav:
   - On call:
       - Runbook: docs/runbook.md
       - Failover: docs/failover.md
+      - What "can take over" rests on: docs/takeover.md
       - Expected downtime: docs/performance.md
       - Monitoring: docs/howto/monitoring.md
       - Switchover: docs/howto/switchover.md

@@ -327,7 +327,8 @@ def _switchover(settings: Settings) -> dict[str, Any]:
     """Each node's share of the checks before a move. The active one's is small: it shares its CPU with the clients."""
     run_all = __salt__["cmd.run_all"]
     if fresh.node(run_all, settings).has_volume():
-        return {"is_drained": db_drain.is_drained(run_all, settings["database"]["socket"])}
+        is_drained = db_drain.is_drained(run_all, settings["database"]["socket"])
+        return {"is_drained": is_drained, "against_a_move": fresh.against_a_move(run_all)}
     return {topic: _gather(topic, settings) for topic in ("takeover", "unfit")}
 
 

@@ -7,6 +7,7 @@ checks the names that it is given, waits until the cluster has settled, and tell
 import time
 
 from hadb_core import AGENT_STATE, arguments, files
+from hadb_core.checks import fresh, table
 from hadb_core.effects import cluster, journal, preference
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.pacemaker import cib_change, cib_status
@@ -215,7 +216,8 @@ def move(node, resource=GROUP, timeout=_MOVE, force=False, test=False, by="pacem
 
     Returns what ``settled`` returns; where the resource is not on the node afterwards (it went back, or the
     time was too short), that is lacking. Refuses when an operator's own preference or ban would be lifted
-    by it, and, before anything stops, when the node could not run it. A resource that is there already is not moved.
+    by it, and, before anything stops, when a step of the move is known to fail. A resource that is there already is
+    not moved.
     ``killed`` is added where this node's server did not stop in time.
 
     CLI Example:
@@ -421,9 +423,16 @@ def _objects(resource):
 
 
 def _refuse_unable(answer, resource):
-    if not answer["ready"]:
-        reasons = "; ".join(one["found"] for one in answer["obstacles"])
-        remedies = ", ".join(one["remedy"] for one in answer["obstacles"])
+    reported = [one for one in answer.get("findings", ()) if one["code"] in table.AGAINST_A_MOVE]
+    # The monitor's report may be half a minute old.
+    against = (
+        answer["obstacles"]
+        or (resource == GROUP and fresh.against_a_move(__salt__["cmd.run_all"]))
+        or reported
+    )
+    if against or not answer["ready"]:
+        reasons = "; ".join(one["found"] for one in against)
+        remedies = ", ".join(one["remedy"] for one in against)
         raise Refused(
             f"{answer['node']} could not run {resource}, so nothing was moved: {reasons}",
             f"{remedies}; or force=True",

@@ -43,7 +43,7 @@ def switchover(
         Allow a newer server series, which cannot be undone. hadb makes a backup first, if backups are on, and
         runs ``mariadb-upgrade`` at the end.
 
-    hadb refuses to begin if the target cannot run the database, a long transaction would be rolled back, or
+    hadb refuses to begin if a step of the move is known to fail, a long transaction would be rolled back, or
     ``hadb.orch`` is running. It flushes dirty pages while clients still work, and leaves no ban or preference
     behind. The exit code is 1 if the database is not on the target afterwards.
 

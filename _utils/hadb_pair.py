@@ -13,6 +13,7 @@ from typing import Any
 import hadb_salt
 import hadb_watch
 from hadb_core import notices, resources
+from hadb_core.checks import table
 from hadb_core.corosync import quorum
 from hadb_core.effects import turn
 from hadb_core.effects.outage import Outage
@@ -165,13 +166,20 @@ class Pair:
                     )
 
     def refuse_unable(self, node: str) -> None:
-        """Raise Refused with the reasons why a node could not run the database."""
+        """Raise Refused with the reasons why a node could not run the database, or it could not get there."""
         foreseen = self._seen["takeover"]
         if node != foreseen["node"]:
             return
         if reasons := foreseen["obstacles"] or [one for one in self._unfit(node) if not one.get("warning")]:
             raise Refused(
                 f"{node} cannot take over, so nothing was moved: "
+                + "; ".join(one["found"] for one in reasons),
+                ", ".join(one["remedy"] for one in reasons),
+            )
+        reported = [one for one in foreseen.get("findings", ()) if one["code"] in table.AGAINST_A_MOVE]
+        if reasons := self._facts.get(self.active, {}).get("against_a_move") or reported:
+            raise Refused(
+                f"the database would not start again after leaving {self.active}, so nothing was moved: "
                 + "; ".join(one["found"] for one in reasons),
                 ", ".join(one["remedy"] for one in reasons),
             )

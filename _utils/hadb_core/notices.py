@@ -12,6 +12,8 @@ FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
 OFFSITE = "hadb-offsite"
 # A private attribute: digests of the files that the server only reads.
 FILES = "hadb-files"
+# A private attribute: why clients are not served. Both nodes' journals note each change of it, for hadb.history.
+OUTAGE = "hadb-outage"
 WELL, FIT = "ok", "fit"
 # The attributes that a rule in the CIB reads, and their values.
 HEALTH, PEER_HEALTH = IN_THE_CIB = ("hadb-health", "hadb-peer-health")

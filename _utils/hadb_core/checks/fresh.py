@@ -18,6 +18,8 @@ from hadb_core.pillar import document as documents
 from hadb_core.pillar import services
 from hadb_core.process import RunAll
 
+_OF_PROBES = [row for row in table.CHECKS if row.every is table.By.PROBES and row.code in table.DECISIVE]
+
 
 def node(run_all: RunAll, document: Mapping[str, Any], pillar: Mapping[str, Any] | None = None) -> Node:
     """Return this node as the pillar describes it. With the ``pillar`` itself, checks can log in to the database."""
@@ -47,14 +49,22 @@ def findings(
     if only:
         functions = {one: rows for one, rows in functions.items() if one.__module__ == only.__name__}
     elif not is_active:
-        functions[_probed] = [
-            row for row in table.CHECKS if row.every is table.By.PROBES and row.code in table.DECISIVE
-        ]
+        functions[_probed] = _OF_PROBES
     found: list[Finding] = []
     for function, rows in functions.items():
         outcome = run.attempt(function, rows, here)
         found += [*outcome.found, *([run.cannot_tell(rows, outcome.error)] if outcome.error else [])]
     return [table.returned(one) for one in table.concerning(is_active, dict.fromkeys(found))]
+
+
+def against_a_move(run_all: RunAll) -> list[dict[str, Any]]:
+    """Return why the database would not start again if it left this node; nothing on a node that lacks it."""
+    settings = service_settings.read()
+    if not settings or not (here := Node(**settings, run_all=run_all)).has_volume():
+        return []
+    functions = run.by_function(row for row in table.CHECKS if row.code in table.AGAINST_A_MOVE)
+    # A check that cannot tell refuses nothing: a server in trouble must still be movable.
+    return [table.returned(one) for pair in functions.items() for one in run.attempt(*pair, here).found]
 
 
 def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str]]:
@@ -76,4 +86,5 @@ def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str
 
 def _probed(here: Node) -> list[Finding]:
     """Return what keeps the node from taking over by its monitor's word, for what takes watching over time."""
-    return notices.read(attributes.asked(here.run_all, notices.FITNESS)) if service_settings.read() else []
+    said = attributes.asked(here.run_all, notices.FITNESS) if service_settings.read() else ""
+    return [one for one in notices.read(said) if any(row.code == one.code for row in _OF_PROBES)]

@@ -6,18 +6,27 @@ import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 
+from hadb_core import files
 from hadb_core.checks.node import Node
 from hadb_core.findings import Finding, finding
 
-NICS = Path("/sys/class/net")
+NICS, IPV6 = Path("/sys/class/net"), Path("/proc/sys/net/ipv6/conf")
 
 
 def interfaces(node: Node) -> Iterator[Finding]:
-    """The NICs of the VIPs exist."""
+    """The NICs of the VIPs exist, and can have their addresses."""
     for nic in node.nics:
         if not (NICS / nic).exists():
             remedy = "`ip link` there shows its name, which belongs in hadb:vips:*:interface"
             yield finding("network-lost", f"there is no interface {nic} for the VIPs", remedy)
+    for nic in sorted(
+        {nic for address, nic in node.vips.values() if ":" in address and (NICS / nic).exists()}
+    ):
+        if (files.read(IPV6 / nic / "disable_ipv6") or "").strip() != "0":
+            remedy = (
+                f"`sysctl net/ipv6/conf/{nic}/disable_ipv6=0` there, and see /etc/sysctl.d and /proc/cmdline"
+            )
+            yield finding("network-lost", f"IPv6 is disabled on {nic}, which has to take a VIP", remedy)
 
 
 def bonds(node: Node) -> Iterator[Finding]:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from hadb_core.checks.node import Node
-from hadb_core.checks.table import Check, Function
+from hadb_core.checks.table import CHECKS, Check, Function
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 
@@ -28,7 +28,7 @@ def by_function(rows: Iterable[Check]) -> dict[Function, list[Check]]:
 
 
 def attempt(function: Function, rows: Iterable[Check], node: Node) -> Outcome:
-    """Run a function, and keep its findings with the codes of these rows."""
+    """Run a function, and keep its findings with the codes of these rows. One that no row expects of it is a bug."""
     codes, found, why = {row.code for row in rows}, [], ""
     try:
         for one in function(node):
@@ -38,6 +38,12 @@ def attempt(function: Function, rows: Iterable[Check], node: Node) -> Outcome:
     # A bug in one check must neither hide the others nor end the monitor.
     except Exception as error:
         why = f"{type(error).__name__}: {error}"
+    if (
+        strays := {one.code for one in found}
+        - codes
+        - {row.code for row in CHECKS if row.function is function}
+    ):
+        why = why or f"the table of checks has no row for its finding {', '.join(sorted(strays))}"
     return Outcome(tuple(one for one in found if one.code in codes), why)
 
 

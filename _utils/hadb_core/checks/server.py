@@ -20,6 +20,7 @@ from hadb_core.database import (
     db_settings,
 )
 from hadb_core.effects import (
+    access,
     accounts,
     attributes,
     db_client,
@@ -31,7 +32,7 @@ from hadb_core.effects import (
 )
 from hadb_core.errors import Refused
 from hadb_core.findings import Finding, finding
-from hadb_core.port import instance
+from hadb_core.port import instance, sockets
 from hadb_core.process import run
 
 SOCKETS = Path("/proc/net")
@@ -58,8 +59,10 @@ def startable(node: Node) -> Iterator[Finding]:
         yield finding(_UNSTARTABLE, f"option file {config} is missing", _APPLY)
         return
     yield from _missing_paths(node)
-    # The server is asked as its own account, and again only after a change.
-    asked = _identity(program), _identity(config)
+    if user["name"] in there["users"]:
+        yield from _closed_directories(node)
+    # The server is asked as its own account, and again only after a change, also of its libraries and plugins.
+    asked = _identity(program), _identity(config), files.changed(option_trial.PACKAGES)
     if user["name"] in there["users"] and node.notes.accepted != asked:
         faults = _refusals(node)
         node.notes.accepted = None if faults else asked
@@ -138,11 +141,14 @@ def directories(node: Node) -> Iterator[Finding]:
     return db_directories.taken(written, server_paths.entries(written), node.database["user"]["name"])
 
 
-def data_files(node: Node) -> Iterator[Finding]:
-    """The running server's files are still there."""
-    datadir = node.database["datadir"]
-    if not places.has_instance(Path(datadir)) and db_client.ping(node.run_all, node.database["socket"]):
-        yield db_fitness.removed(datadir)
+def shared_sockets(node: Node) -> Iterator[Finding]:
+    """The kernel lets hadb's agents use the server's sockets."""
+    if node.agents == "hadb" and (why := sockets.why_no_copies()):
+        yield finding(
+            "sockets-forbidden",
+            f"{why}, so a switchover cuts open transactions off and clients are refused during a start",
+            "set `kernel.yama.ptrace_scope = 2` in /etc/sysctl.d and reboot; the kernel has to be 5.6 or later",
+        )
 
 
 def collation(node: Node) -> Iterator[Finding]:
@@ -188,6 +194,18 @@ def _missing_paths(node: Node) -> Iterator[Finding]:
                 "copy it from the other node" if use.role == db_paths.READ else "`state.apply hadb` there"
             )
             yield finding(_UNSTARTABLE, f"{path} ({use.option}) is missing", remedy)
+
+
+def _closed_directories(node: Node) -> Iterator[Finding]:
+    settings, user = _settings(node), node.database["user"]
+    # Without a tmpdir the agent gives the server /var/tmp where /tmp is in memory.
+    is_in_memory = (temporary := places.mounted("/tmp")) and temporary.type == "tmpfs"
+    settings.setdefault("tmpdir", "/var/tmp" if is_in_memory and node.agents == "hadb" else "/tmp")
+    uses = db_directories.local(settings, node.mount_point)
+    written = {one.directory for one in uses if one.option in ("socket", "pid_file", "tmpdir")}
+    for path in access.closed(written, user):
+        remedy = f"`ls -ld {path}` there shows owner and mode; undo the chown or chmod"
+        yield finding(_UNSTARTABLE, f"user {user['name']} cannot use the directory {path}", remedy)
 
 
 def _refusals(node: Node) -> list[str]:

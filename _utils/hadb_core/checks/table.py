@@ -9,7 +9,7 @@ import enum
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
-from hadb_core.checks import heartbeat, host, network, pacemaker, sbd, server, storage
+from hadb_core.checks import activation, data, heartbeat, host, network, pacemaker, sbd, server, storage
 from hadb_core.checks.node import Node
 from hadb_core.findings import DOWN, ERROR, WARNING, Finding
 
@@ -74,11 +74,14 @@ CHECKS = (
     Check("fence-device", ERROR, BOTH, By.STATUS),
     Check("not-ready", ERROR, PASSIVE, By.STATUS),
     # The node could not run the database.
-    Check("files-removed", ERROR, ACTIVE, 30, server.data_files),
+    Check("files-removed", ERROR, ACTIVE, 30, data.needed_files),
+    Check("files-forbidden", ERROR, ACTIVE, 30, data.needed_files),
     Check("network-unsteady", ERROR, PASSIVE, By.PROBES),
     Check("lun-unseen", ERROR, BOTH, 30, storage.paths),
     Check("volume-unseen", ERROR, BOTH, 30, storage.volume_group),
     Check("volume-foreign", ERROR, BOTH, 300, storage.volume_group),
+    Check("volume-untakeable", ERROR, PASSIVE, 300, activation.driver),
+    Check("volume-untakeable", ERROR, PASSIVE, By.VERIFY, activation.rehearsal),
     Check("mount-point", ERROR, BOTH, 5, storage.mount_point),
     Check("filesystem-type", ERROR, ACTIVE, 30, storage.filesystem),
     Check("agent-missing", ERROR, BOTH, 5, pacemaker.own_agents),
@@ -115,6 +118,7 @@ CHECKS = (
     Check("watchdog-below-sync", WARNING, BOTH, 300, sbd.safety),
     Check("sync-below-vote", WARNING, BOTH, 300, sbd.safety),
     Check("fencing-below-msgwait", WARNING, BOTH, 300, sbd.safety),
+    Check("sockets-forbidden", WARNING, BOTH, 60, server.shared_sockets),
     Check("server-newer", WARNING, PASSIVE, 60, server.release),
     Check("file-differs", WARNING, BOTH, 10, server.shared_files),
     Check("path-lost", WARNING, BOTH, 30, storage.paths),
@@ -183,6 +187,12 @@ DECISIVE = frozenset(
     }
 )
 """What degrades a passive node's ``hadb-health``, and keeps the active one from giving up its LUNs."""
+
+OF_THE_DATA = frozenset({"files-removed", "files-forbidden", "filesystem-type"})
+"""What the active node finds, and keeps every node from starting the database again."""
+
+AGAINST_A_MOVE = OF_THE_DATA | {"volume-full", "volume-held"}
+"""What the active node finds, and makes a planned move fail after the server has stopped."""
 
 
 def row(code: str) -> Check | None:

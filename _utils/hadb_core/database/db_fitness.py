@@ -95,15 +95,6 @@ def taken(port: int, tables: Sequence[str]) -> Iterator[Finding]:
         )
 
 
-def removed(datadir: str) -> Finding:
-    """Return that the server runs on files that somebody has removed: it works on with what it had open."""
-    return finding(
-        "files-removed",
-        f"the files of the running database are gone from {datadir}: no node could start it again",
-        "do not stop it; save what it still has (`mariadb-dump --all-databases`), then `salt-run hadb.restore until=now replace=True`",
-    )
-
-
 def other_clock(offset: int, running: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield by how much ``NOW()`` would jump. Both in seconds from UTC; a server with a zone of its own takes it along."""
     jump = offset - int(running["offset"])

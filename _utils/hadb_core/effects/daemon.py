@@ -43,6 +43,7 @@ class Reporter:
         self._metrics = METRICS / metrics
         self._published: dict[str, str] = {}
         self._next_try = self._next_metrics = 0.0
+        self._is_writing = False
 
     def publish(self, values: Mapping[str, str]) -> bool:
         """Set those node attributes that have changed, and return whether the cluster has all of them."""
@@ -64,15 +65,24 @@ class Reporter:
         self._published = {}
 
     def export(self, measure: Callable[[], Gauges]) -> None:
-        """Write the metrics every few seconds, and at once after an attribute has changed."""
-        if time.monotonic() < self._next_metrics:
+        """Write the metrics every few seconds, and at once after an attribute has changed.
+
+        A thread does it, so that a disk that hangs holds up no attribute.
+        """
+        if time.monotonic() < self._next_metrics or self._is_writing:
             return
-        self._next_metrics = time.monotonic() + _METRICS_INTERVAL
-        with contextlib.suppress(OSError):
-            if not (gauges := measure()):
-                self._metrics.unlink(missing_ok=True)
-            elif METRICS.is_dir() and files.read(self._metrics) != exposition(gauges):
-                files.replace(self._metrics, exposition(gauges))
+        self._next_metrics, self._is_writing = time.monotonic() + _METRICS_INTERVAL, True
+        threading.Thread(target=self._write, args=(measure,), daemon=True).start()
+
+    def _write(self, measure: Callable[[], Gauges]) -> None:
+        try:
+            with contextlib.suppress(OSError):
+                if not (gauges := measure()):
+                    self._metrics.unlink(missing_ok=True)
+                elif METRICS.is_dir() and files.read(self._metrics) != exposition(gauges):
+                    files.replace(self._metrics, exposition(gauges))
+        finally:
+            self._is_writing = False
 
 
 def exposition(gauges: Gauges) -> str:

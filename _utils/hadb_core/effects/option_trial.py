@@ -33,7 +33,7 @@ from hadb_core.process import RunAll, run
 MEMORY = "/proc/meminfo"
 # What the server has accepted since the boot: to ask it takes longer than any other state of a converged node.
 _ACCEPTED = "/run/hadb/my.cnf.accepted"
-_PACKAGES = "/var/lib/dpkg/status"
+PACKAGES = "/var/lib/dpkg/status"
 _MOST_FAULTS = 10  # of one kind; each costs a question
 
 
@@ -138,7 +138,7 @@ def _sentences(found: list[tuple[str, str]], chosen: dict[str, str], keys: dict[
 
 def _mark(text: str, program: str) -> str:
     """Return what the server's answer depends on: the file, the program, and whatever else packages have brought."""
-    stats = [pathlib.Path(one).stat() for one in (program, _PACKAGES) if pathlib.Path(one).exists()]
+    stats = [pathlib.Path(one).stat() for one in (program, PACKAGES) if pathlib.Path(one).exists()]
     return hashlib.sha256(repr((text, [(one.st_ino, one.st_mtime_ns) for one in stats])).encode()).hexdigest()
 
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from hadb_core import AGENT_STATE, files
+from hadb_core.effects import device_mapper
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor.node import Node
@@ -87,8 +88,7 @@ class Disks:
         A path that swallows commands and keeps its link is noticed only when a command has timed out.
         """
         maps = self._maps()
-        tables = (run(directly, ["dmsetup", "status", f"/dev/{name}"], timeout=10).out for name in maps)
-        if not all(_LIVING_PATH.search(table) for table in tables):
+        if not all(_LIVING_PATH.search(device_mapper.status(Path("/dev", name))) for name in maps):
             return True
         timeouts = (path for name in maps for path in (_BLOCKS / name).glob("slaves/*/queue/io_timeout"))
         longest = max((int(files.text(path)) / 1000 for path in timeouts), default=_COMMAND_TIMEOUT)

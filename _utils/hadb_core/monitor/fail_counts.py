@@ -1,20 +1,25 @@
-"""Clearing those of this node's fail counts that would keep the database from the only node that can serve it.
+"""Clearing fail counts that would keep the database from the only node that can serve it, or a fence device stopped.
 
 No rule can: a resource at its migration threshold is banned, whatever else the CIB says.
 """
 
 from __future__ import annotations
 
+import contextlib
+import re
+import time
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
 from hadb_core import AGENT_STATE
 from hadb_core.checks import obstacles
 from hadb_core.effects import attributes, cluster
+from hadb_core.errors import HadbError
+from hadb_core.monitor import fencing
 from hadb_core.monitor.node import Node
 from hadb_core.notices import BAD, DEGRADED
 from hadb_core.pacemaker.cib_xml import transient_attributes
-from hadb_core.process import directly, run
+from hadb_core.process import ANY_ANSWER, directly, run
 from hadb_core.resources import SERVER
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 10, 160  # s between two starts of a server that keeps crashing
@@ -23,6 +28,9 @@ _CRASHES = (f"fail-count-{SERVER}#monitor", f"fail-count-{SERVER}#asyncmon")
 # ocf:hadb:lvm leaves RESOURCE.delayed there when its start has lacked the LUNs.
 _AGENT_STATE = Path(AGENT_STATE)
 _DELAYED_INTERVAL = 5  # s
+# As often as Pacemaker asks a device that works: a BMC may lock an account after a few wrong passwords in a row.
+_DEVICE_INTERVAL = 60  # s
+_OF_A_DEVICE = re.compile(r'name="(fail-count-(fence-[^#"]+)#[^"]+)" value="[^0]')
 
 
 class FailCounts:
@@ -91,6 +99,29 @@ class FailCounts:
             if attributes.asked(directly, name) not in ("", "0"):
                 _clear(name, "all LUNs are there")
                 mark.unlink(missing_ok=True)
+
+
+def follow_fence_devices(node: Node) -> None:
+    """Call :func:`release_fence_devices` for ever. A silent BMC takes its time, so this needs a thread of its own."""
+    while True:
+        time.sleep(_DEVICE_INTERVAL)
+        with contextlib.suppress(HadbError, OSError):
+            release_fence_devices(node)
+
+
+def release_fence_devices(node: Node) -> None:
+    """Let Pacemaker start a device again that has failed here and answers, as after a switch that booted slowly.
+
+    A short failure-timeout would do that too, but each start that waits for a dead BMC holds up a failover.
+    """
+    path = f"//node_state[@uname='{node.name}']//nvpair[starts-with(@name,'fail-count-fence-')]"
+    said = run(directly, ["cibadmin", "--query", "--xpath", path], answers=ANY_ANSWER).out
+    if counts := _OF_A_DEVICE.findall(said):
+        cib = cluster.cib(directly)
+        healed = {device for device in {device for _, device in counts} if fencing.answers(node, device, cib)}
+        for name, device in counts:
+            if device in healed:
+                _clear(name, f"{device} answers again")
 
 
 def _clear(name: str, why: str) -> None:

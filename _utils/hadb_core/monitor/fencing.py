@@ -6,9 +6,7 @@ import contextlib
 import math
 import time
 import xml.etree.ElementTree as ET
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from hadb_core import files
 from hadb_core.checks import sbd
@@ -52,32 +50,37 @@ class FenceTest:
         while True:
             if node.failover_after and node.peer.storage == reach.LOST and not node.has_volume():
                 with contextlib.suppress(HadbError, OSError):
-                    self._proven_at = node.now if self._can_fence() else -math.inf
+                    self._proven_at = node.now if can_fence(node) else -math.inf
                 time.sleep(_TEST_INTERVAL - 1)
             time.sleep(1)
 
-    def _can_fence(self) -> bool:
-        state, cib, target = cluster.status(directly), cluster.cib(directly), self._node.other
-        levels = cib.iterfind(f"configuration/fencing-topology/*[@target='{target}']")
-        ways = [level.get("devices", "").split(",") for level in levels]
-        ways = ways or [[device] for device in headline.fences(state, target)]
-        return any(all(self._answers(device, state, cib) for device in way) for way in ways)
 
-    def _answers(self, device: str, state: Mapping[str, Any], cib: ET.Element) -> bool:
-        resource, primitive = state["resources"].get(device), cib.find(f".//primitive[@id='{device}']")
-        if primitive is None or not resource or not resource["active"] or resource["failed"]:
-            return False
-        # Its agent's monitor leaves the LUN to this check.
-        if device == f"fence-{self._node.other}-sbd":
-            return not any((*sbd.daemon(self._node), *sbd.lun(self._node)))
-        # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
-        options = {**parameters(primitive), "action": "monitor"}
-        stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))
-        try:
-            run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT)
-        except CommandFailed:
-            return False
-        return True
+def can_fence(node: Node) -> bool:
+    """Return whether all devices of one fencing level for the peer stand ready, and answer at this moment."""
+    state, cib = cluster.status(directly), cluster.cib(directly)
+    ready = {name for name, one in state["resources"].items() if one["active"] and not one["failed"]}
+    levels = cib.iterfind(f"configuration/fencing-topology/*[@target='{node.other}']")
+    ways = [level.get("devices", "").split(",") for level in levels]
+    ways = ways or [[device] for device in headline.fences(state, node.other)]
+    return any(all(device in ready and answers(node, device, cib) for device in way) for way in ways)
+
+
+def answers(node: Node, device: str, cib: ET.Element) -> bool:
+    """Return whether a fence device works from this node, without involving Pacemaker."""
+    primitive = cib.find(f".//primitive[@id='{device}'][@class='stonith']")
+    if primitive is None:
+        return False
+    # Its agent's monitor leaves the LUN to this check.
+    if device == f"fence-{node.other}-sbd":
+        return not any((*sbd.daemon(node), *sbd.lun(node)))
+    # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
+    options = {**parameters(primitive), "action": "monitor"}
+    stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))
+    try:
+        run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT)
+    except CommandFailed:
+        return False
+    return True
 
 
 def finish_reboot(node: Node) -> None:

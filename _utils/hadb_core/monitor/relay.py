@@ -2,12 +2,14 @@
 
 The peer keeps those that the list on the volume does not have yet. Both nodes send from the port that they receive on,
 so a stateful firewall takes the other's datagrams for replies. A rebooted node gets its connections back.
+The two words of ``last_resort`` travel the same way.
 """
 
 from __future__ import annotations
 
 import contextlib
 import math
+import queue
 import select
 import socket
 import struct
@@ -27,6 +29,8 @@ _SYNS = (
 )
 # A version; by the sender's clock, now and when its list on the volume was made (0: it keeps none).
 _HEADER, _VERSION = struct.Struct("!5sdd"), b"hadb1"
+# These take the place of the version, before two numbers of their own. A monitor that does not know them drops them.
+REQUEST, CONSENT = b"hadb?", b"hadb!"
 _ENTRY = struct.Struct("!16sH16sH")
 _IN_A_DATAGRAM = 32  # entries, for IPv6's smallest MTU
 _REST = 0.001  # s after each turn, so that a flood leaves the monitor's other threads their time
@@ -45,10 +49,13 @@ class Relay:
         For each: this node's address, the peer's, and the port of both.
     saved_at, heard_at
         When the list on the volume was made, 0 unless this node keeps it; when the peer last sent anything.
+    told
+        For :data:`REQUEST` and :data:`CONSENT`, the numbers of one that the peer has sent and nobody has taken.
     """
 
     def __init__(self, vips: Collection[str], links: Sequence[Sequence[str | int]]) -> None:
         self.saved_at, self.heard_at = 0.0, -math.inf
+        self.told = {word: queue.Queue[tuple[float, float]](1) for word in (REQUEST, CONSENT)}
         self._vips = vips
         self._unopened = [(str(own), str(peer), int(port)) for own, peer, port in links]
         self._links: list[socket.socket] = []
@@ -66,6 +73,10 @@ class Relay:
         with self._lock:
             young, self._young = self._young, {}
         return list(_connections(young))
+
+    def tell(self, word: bytes, first: float, second: float) -> None:
+        """Send :data:`REQUEST` or :data:`CONSENT`."""
+        self._send_datagram(_HEADER.pack(word, first, second))
 
     def run(self) -> None:
         """Work for ever."""
@@ -103,7 +114,9 @@ class Relay:
             self._send(entries)
 
     def _send(self, entries: Sequence[bytes]) -> None:
-        datagram = _HEADER.pack(_VERSION, time.monotonic(), self.saved_at) + b"".join(entries)
+        self._send_datagram(_HEADER.pack(_VERSION, time.monotonic(), self.saved_at) + b"".join(entries))
+
+    def _send_datagram(self, datagram: bytes) -> None:
         for link in self._links:
             # A cable may be cut, or the peer down.
             with contextlib.suppress(OSError):
@@ -115,6 +128,9 @@ class Relay:
                 datagram = link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size)
                 version, sent_at, saved_at = _HEADER.unpack_from(datagram)
                 entries = [one for (one,) in struct.iter_unpack(f"{_ENTRY.size}s", datagram[_HEADER.size :])]
+                if version in self.told:
+                    with contextlib.suppress(queue.Full):
+                        self.told[version].put_nowait((sent_at, saved_at))
                 if version != _VERSION:
                     continue
                 if _has_rebooted(self._peer_uptime, sent_at):

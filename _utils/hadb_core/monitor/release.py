@@ -61,19 +61,21 @@ class LunRelease:
 
 
 def obstacle(node: Node) -> str:
-    """Return why the peer could not take over at this moment; ``""`` where it could.
-
-    Pacemaker's simulation takes fencing and quorum for granted, so both are asked for besides.
-    """
+    """Return why the peer could not take over at this moment; ``""`` where it could."""
     if attributes.asked(directly, fencing.ATTRIBUTE, node.other) != fencing.PROVEN:
         return f"{node.other} has not shown that it can fence {node.name}"
+    return obstacle_in_cluster(node.name, node.other)
+
+
+def obstacle_in_cluster(active: str, passive: str) -> str:
+    """Return the same but for fencing, which only the passive node can try. Pacemaker's simulation assumes quorum."""
     state = cluster.status(directly)
     if not state["cluster"]["with_quorum"]:
         return "the cluster has no quorum"
     if no_vote := heartbeat.missing_vote(directly):
         return no_vote.found
-    foreseen = forecast.takeover(directly, state, node.other)
-    if foreseen["active"] != node.name:
+    foreseen = forecast.takeover(directly, state, passive)
+    if foreseen["active"] != active:
         return "Pacemaker does not run the database here"
     decisive = (one for one in foreseen["obstacles"] if not table.only_informs(one["code"]))
-    return next((f"{node.other} cannot take over: {one['found']}" for one in decisive), "")
+    return next((f"{passive} cannot take over: {one['found']}" for one in decisive), "")

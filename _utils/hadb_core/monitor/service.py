@@ -1,8 +1,9 @@
-"""The monitor's main loop. Each probe has a thread, which may hang with what it probes; this one publishes."""
+"""The monitor's threads. Each may hang with what it probes or tells, but the main one keeps the clock."""
 
 from __future__ import annotations
 
 import contextlib
+import subprocess
 import sys
 import threading
 import time
@@ -14,7 +15,8 @@ from hadb_core.errors import HadbError
 from hadb_core.findings import DOWN, ERROR, Finding
 from hadb_core.monitor import clients, fencing, judge, network, node, reach
 from hadb_core.monitor.disks import Disks
-from hadb_core.monitor.fail_counts import FailCounts
+from hadb_core.monitor.fail_counts import FailCounts, follow_fence_devices
+from hadb_core.monitor.last_resort import LastResort
 from hadb_core.monitor.peer import PeerReader
 from hadb_core.monitor.release import LunRelease
 from hadb_core.monitor.schedule import Schedule
@@ -23,8 +25,6 @@ from hadb_core.monitor.vips import VipProbe
 from hadb_core.notices import BAD
 from hadb_core.process import directly
 
-# Both nodes' journals note each change of it, for hadb.history.
-OUTAGE = "hadb-outage"
 _RETRY = 5  # s after an action has failed
 _STUCK = 600  # s; longer than the timeouts of all commands of one action together
 
@@ -45,12 +45,13 @@ class Monitor:
         self._vips = VipProbe(here)
         self._fence_test = fencing.FenceTest(here)
         self._release = LunRelease(here, self._disks)
+        self._last_resort = LastResort(here, self._disks, self._clients.relay)
         self._fail_counts = FailCounts(here)
         self._outage = ""
-        self._acted_at = here.now
+        self._acted_at = self._published_at = here.now
 
     def run(self) -> None:
-        """Publish once a second."""
+        """Start the threads, and keep the clock. Nothing here waits for a disk or a program."""
         threads = (
             self._disks.run,
             *(segment.run for segment in self._segments),
@@ -60,13 +61,23 @@ class Monitor:
             self._server.run,
             self._vips.run,
             self._fence_test.run,
+            self._last_resort.run,
+            lambda: follow_fence_devices(self._node),
             self._act,
+            self._report,
         )
         for _ in daemon.seconds(*threads):
             self._node.tick()
-            if self._node.now - self._acted_at > _STUCK:
-                sys.exit(f"an action has not ended within {_STUCK} s")
+            if self._node.now - min(self._acted_at, self._published_at) > _STUCK:
+                sys.exit(f"an action or a report has not ended within {_STUCK} s")
+            self._last_resort.look()
+
+    def _report(self) -> None:
+        """Publish once a second."""
+        while True:
             self._publish()
+            self._published_at = self._node.now
+            time.sleep(1)
 
     def _publish(self) -> None:
         here = self._node
@@ -149,7 +160,7 @@ class Monitor:
         }
 
     def _note(self, outage: str) -> None:
-        if outage != self._outage and attributes.publish(directly, OUTAGE, outage):
+        if outage != self._outage and attributes.publish(directly, notices.OUTAGE, outage):
             self._outage = outage
 
     def _act(self) -> None:
@@ -166,6 +177,9 @@ class Monitor:
 
 
 if __name__ == "__main__":
+    # Before 3.11.5 all threads stand still while vfork waits for a program that is read from a disk (CPython gh-104372).
+    if sys.version_info < (3, 11, 5):
+        vars(subprocess)["_USE_VFORK"] = False
     this_node = node.read()
     threading.Thread(target=fencing.finish_reboot, args=(this_node,), daemon=True).start()
     Monitor(this_node).run()

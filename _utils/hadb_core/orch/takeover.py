@@ -34,7 +34,8 @@ def warnings(facts: Facts) -> list[Finding]:
 def _obstacles(facts: Facts) -> Iterator[Finding]:
     for foreseen in (known.get("takeover", {}) for known in facts.values()):
         for one in foreseen.get("obstacles", ()):
-            yield Finding(foreseen["node"], one.get("code", STEP), "", one["found"], one["remedy"])
+            node = one.get("node", foreseen["node"])
+            yield Finding(node, one.get("code", STEP), "", one["found"], one["remedy"])
 
 
 def of_bmcs(facts: Facts, warning: bool) -> list[Finding]:

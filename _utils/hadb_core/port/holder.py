@@ -38,7 +38,8 @@ def hold(ours: Instance) -> None:
         for address, port in ours.endpoints():
             if sockets.is_taken(address, port):
                 raise PortTakenError(f"another program listens on port {port}; `ss -ltnp` names it")
-    listeners = _listeners(ours) if ours.takes_sockets() else []
+    # Clients that wait at a port which no server can be given would be reset in the end.
+    listeners = _listeners(ours) if ours.takes_sockets() and not sockets.why_no_copies() else []
     if not listeners:
         _note("none")
         return
@@ -127,6 +128,8 @@ def launch(argv: list[str]) -> NoReturn:
 
 def _passed(ours: Instance) -> dict[str, str]:
     """Put the sockets where sd_listen_fds(3) has them, and return what tells the server so."""
+    if why := sockets.why_no_copies():
+        raise PermissionError(why)
     held = sockets.listeners_of(instance.holder(), (ours.port, ours.extra_port))
     wanted = {(sockets.canonical(address), port) for address, port in ours.endpoints()}
     found = set(map(sockets.endpoint, held))

@@ -14,6 +14,7 @@ from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from hadb_core.port.bpf import Instruction
 
 _PIDFD_GETFD = 438  # the same on every architecture
+PTRACE_SCOPE = "/proc/sys/kernel/yama/ptrace_scope"
 FILTER, CHOICE = 26, 51  # SO_ATTACH_FILTER, SO_ATTACH_REUSEPORT_CBPF
 _IP_FREEBIND = 15
 # The kernel cuts it down to net.core.somaxconn.
@@ -76,6 +77,23 @@ def listeners_of(pid: int, ports: Collection[int]) -> list[socket.socket]:
         else:
             one.close()
     return found
+
+
+def why_no_copies() -> str:
+    """Return why the kernel does not let root copy another process's sockets; ``""`` where it does."""
+    # Yama logs each attempt that it refuses.
+    with contextlib.suppress(FileNotFoundError), open(PTRACE_SCOPE, "rb") as scope:
+        if int(scope.read()) == 3:
+            return "kernel.yama.ptrace_scope is 3, which forbids pidfd_getfd(2)"
+    try:
+        with open(os.pidfd_open(os.getppid()), "rb", buffering=0) as parent:
+            # The kernel checks the permission before it looks for the file.
+            ctypes.CDLL(None, use_errno=True).syscall(_PIDFD_GETFD, parent.fileno(), -1, 0)
+            code = ctypes.get_errno()
+    except OSError as error:
+        code = error.errno or 0
+    is_refused = code in (errno.EPERM, errno.EACCES, errno.ENOSYS)
+    return f"the kernel refuses pidfd_getfd(2): {os.strerror(code)}" if is_refused else ""
 
 
 def copies(pid: int, known: Container[str] = ()) -> Iterator[tuple[str, socket.socket]]:

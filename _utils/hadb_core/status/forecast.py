@@ -36,14 +36,18 @@ def takeover(
     )
     of_active = reports.of_active(run_all, active) if active else []
     reasons = [*foreseen.obstacles, *(one for one in of_passive if _is_obstacle(one, of_active))]
-    findings = [_at(active, one) for one in of_active]
+    of_data = [one for one in of_active if one.code in table.OF_THE_DATA]
+    findings = [_at(active, one) for one in of_active if one not in of_data]
     # A node that is away has no monitor either.
     implied = {"monitor-stopped"} if foreseen.obstacles else set()
     findings += [_at(passive, one) for one in of_passive if one not in reasons and one.code not in implied]
     if active and has_passive and not reasons and not any(map(_makes_health_moot, findings)):
         findings += _of_health_rule(run_all, root, active, passive)
-    obstructed = {"obstacles": [table.returned(one) for one in reasons], "ready": not reasons}
-    return {**foreseen._asdict(), **obstructed, "findings": findings}
+    all_reasons = [
+        *({**table.returned(one), "node": active} for one in of_data),
+        *map(table.returned, reasons),
+    ]
+    return {**foreseen._asdict(), "obstacles": all_reasons, "ready": not all_reasons, "findings": findings}
 
 
 def _is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:

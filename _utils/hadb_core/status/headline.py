@@ -72,7 +72,7 @@ def findings(
     """Return as data all that :func:`line` would choose from, given the same."""
     foreseen = takeover or {}
     reported = [_finding(one["node"], one) for one in foreseen.get("findings", ())]
-    obstacles = [_finding(foreseen["node"], one) for one in foreseen.get("obstacles", ())]
+    obstacles = [_finding(one.get("node", foreseen["node"]), one) for one in foreseen.get("obstacles", ())]
     if cluster and where in cluster["nodes"] and (idle := _idle_device(cluster, where, bmc)):
         obstacles.append(idle)
     found = [*listing.entries(reported, DOWN), *listing.entries(obstacles, ERROR)]

@@ -24,6 +24,7 @@ from scenario.faults import (
     faults_storage,
     faults_takeover,
     faults_unfit,
+    faults_unseen,
     faults_upgrade,
 )
 from scenario.scenario import Scenario
@@ -34,7 +35,7 @@ _OTHERS: tuple[Scenario, ...] = (
     *faults_formula.SCENARIOS, *faults_settings.SCENARIOS,
     *faults_address.SCENARIOS, *faults_bmc.SCENARIOS, *faults_unfit.SCENARIOS, *faults_upgrade.SCENARIOS,
     *faults_patience.SCENARIOS, *faults_serving.SCENARIOS, *faults_monitor.SCENARIOS, *faults_port.SCENARIOS,
-    *faults_checks.SCENARIOS,
+    *faults_checks.SCENARIOS, *faults_unseen.SCENARIOS,
 )  # fmt: skip
 # The scenarios of `make test-all` come first.
 ALL: tuple[Scenario, ...] = tuple(sorted((*faults.SCENARIOS, *_OTHERS), key=lambda one: one.tier == "faults"))

@@ -18,13 +18,13 @@ import pretended
 
 from documents import ROOT, document, load
 from hadb_core import mounts, notices, resources
-from hadb_core.checks import fresh, heartbeat, network, pacemaker, sbd, server, storage
+from hadb_core.checks import activation, data, fresh, heartbeat, network, pacemaker, sbd, server, storage
 from hadb_core.database import db_apparmor, db_config, db_server
 from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places, watchdog
 from hadb_core.monitor import node, peer, release, schedule, service
 from hadb_core.pacemaker import cib_health
 from hadb_core.pillar import services
-from hadb_core.port import instance
+from hadb_core.port import instance, sockets
 from hadb_core.status import forecast, local, reports
 
 DOCUMENT = document()
@@ -82,6 +82,7 @@ class Host:
             "-m stats": self.of_corosync("healthy.stats"),
             "multipathd": "sda ready\nsdb ready",
             "vgs": group(),
+            "lvm systemid": f"  system ID: {self.name}",
             "--longhelp": "[    --setautoactivation y|n ]\n[    --devicesfile String ]",
             "--version": "mariadb from 11.8.9-MariaDB, client 15.2 for debian-linux-gnu (x86_64)",
             "--protocol=tcp": json.dumps({"version": RELEASE, "zone": "+00:00", "offset": 0}),
@@ -113,6 +114,18 @@ class Host:
     def link(self, name, target):
         (self.home / name).parent.mkdir(parents=True, exist_ok=True)
         (self.home / name).symlink_to(self.home / target)
+
+    def open(self, name, text=""):
+        """Make a file that the server has open."""
+        self.write(name, text)
+        self.link(f"proc/812/fd/{name.replace('/', '-')}", name)
+
+    def rename(self, name, new_name=""):
+        """Rename a file that the server has open, or remove it."""
+        descriptor = f"proc/812/fd/{name.replace('/', '-')}"
+        self.remove(descriptor)
+        self.link(descriptor, new_name or f"{name} (deleted)")
+        (self.home / name).rename(self.home / new_name) if new_name else self.remove(name)
 
     def mount(self, point, dev="0:50", kind="tmpfs", source="stranger", options="rw"):
         self.append("mountinfo", f"40 22 {dev} / {point} {options} - {kind} {source} rw\n")
@@ -205,6 +218,7 @@ class Host:
             (self.home / folder).mkdir(parents=True)
         self.write("mountinfo", "22 1 98:0 / / rw,relatime shared:1 - ext4 /dev/root rw\n")
         self.write("meminfo", "MemTotal:        8192000 kB\nMemAvailable:    6144000 kB\n")
+        self.write("filesystems", "nodev\tproc\n\text4\n")
         self.write("my.cnf", db_config.of_document(self.document))
         self.write("corosync.conf", self.of_corosync("pair.conf"))
         self.write("cib.xml", self._cib())
@@ -225,6 +239,10 @@ class Host:
             self.link("dev/db-vg/db-vol", "dev/dm-2")
             self.mount(self.home / "dbmnt", "252:2", "ext4", "/dev/mapper/db--vg-db--vol")
             self.write("dbmnt/mysql/mysql/db.frm")
+            self.write("pid", "812\n")
+            for name in ("ibdata1", "ib_logfile0", "undo001", "nova/services.ibd", "binlog.000002"):
+                self.open(f"dbmnt/mysql/{name}")
+            self.open("dbmnt/mysql/binlog.index", "./binlog.000001\n./binlog.000002\n")
             self.patch.chdir(self.home)
             with socket.socket(socket.AF_UNIX) as listener:
                 listener.bind("s")
@@ -233,7 +251,9 @@ class Host:
         paths = {
             block: {"DEV": "dev", "BLOCK": "block"},
             daemon: {"METRICS": "metrics"},
-            network: {"NICS": "net"},
+            activation: {"FILESYSTEMS": "filesystems"},
+            data: {"PROC": "proc"},
+            network: {"NICS": "net", "IPV6": "ipv6"},
             pacemaker: {"AGENTS": "agents"},
             sbd: {"PID_FILE": "sbd.pid"},
             watchdog: {"ROOT": "."},
@@ -251,7 +271,8 @@ class Host:
                 "OF_BACKUP": "backup.conf",
                 "OF_COROSYNC": "corosync.conf",
             },
-            option_trial: {"MEMORY": "meminfo", "_ACCEPTED": "accepted", "_PACKAGES": "packages"},
+            option_trial: {"MEMORY": "meminfo", "_ACCEPTED": "accepted", "PACKAGES": "packages"},
+            sockets: {"PTRACE_SCOPE": "ptrace_scope"},
             resources: {"CIB_FILE": "cib.xml"},
         }
         for table, kind in ((paths, Path), (names, str)):
@@ -266,8 +287,12 @@ class Host:
         self.patch.setattr(socket, "gethostname", lambda: self.name)
         self.patch.setattr(heartbeat, "VOTE_RETURNS", 0)
         self.patch.setattr(pacemaker, "SAVE_PAUSE", 0)
+        self.patch.setattr(data, "SECOND_LOOK", 0)
+        # Whether this machine lets a test's user look at its parent is no matter of hadb.
+        self.patch.setattr(os, "getppid", os.getpid)
 
         def at_once(target, args, daemon):
             return SimpleNamespace(start=lambda: target(*args))
 
-        self.patch.setattr(schedule, "threading", SimpleNamespace(Thread=at_once))
+        for module in (daemon, schedule):
+            self.patch.setattr(module, "threading", SimpleNamespace(Thread=at_once))

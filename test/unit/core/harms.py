@@ -272,6 +272,11 @@ def with_option(line):
     return lambda host: host.append("my.cnf", f"[mysqld]\n{line.format(home=host.home)}\n")
 
 
+def close_tmpdir(host):
+    (host.home / "scratch").mkdir(mode=0o500)
+    with_option("tmpdir = {home}/scratch")(host)
+
+
 def differing(option):
     def act(host):
         with_option(f"{option} = {host.write('shared', 'ours')}")(host)
@@ -370,6 +375,12 @@ HARMS = (
     Harm("rule-missing", "lacks hadb's rule", remove_rule),
     Harm("pinned", "keeps the database on db1", pin),
     Harm("files-removed", "the files of the running database are gone", removing("dbmnt/mysql/mysql")),
+    Harm("files-removed", "/ib_logfile0): no node", lambda host: host.rename("dbmnt/mysql/ib_logfile0")),
+    Harm("files-removed", "binlog.000002 is gone", lambda host: host.rename("dbmnt/mysql/binlog.000002")),
+    Harm("files-forbidden", "has lost its access to", lambda host: (host.home / "dbmnt/mysql/ibdata1").chmod(0o400)),
+    Harm("volume-untakeable", "cannot load its driver for ext4", lambda host: host.write("filesystems", "\txfs\n")),
+    Harm("server-unstartable", "cannot use the directory", close_tmpdir),
+    Harm("sockets-forbidden", "kernel.yama.ptrace_scope is 3", lambda host: host.write("ptrace_scope", "3\n")),
     Harm("path-lost", "has 1 of 2 paths: sdb is dead", answering("multipathd", "sda ready\nsdb faulty")),
     Harm("path-lost", "has 1 of 2 paths: sda is dead", lambda host: host.write("block/sda/device/state", "blocked")),
     Harm("path-lost", "has 1 of 2 paths: the kernel has removed the others", later=lose_paths),

@@ -26,7 +26,7 @@ from harms import (
 import hadb_salt
 from documents import ROOT
 from hadb_core import notices
-from hadb_core.checks import fresh, heartbeat, network, pacemaker, server, storage, table
+from hadb_core.checks import activation, fresh, heartbeat, network, pacemaker, server, storage, table
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
 from hadb_core.monitor import fencing, release, schedule
 from hadb_core.port import instance
@@ -289,6 +289,37 @@ def test_a_filter_that_hides_the_volume_group_is_named(passive):
     passive.answers |= {"vgs": (5, ""), "lvmconfig": 'devices {\n\tfilter=["r|.*|"]\n}'}
     (one,) = passive.unfit()
     assert f"hides LUN {WWID} from LVM" in one["remedy"]
+
+
+@pytest.mark.parametrize(
+    ("word", "answer", "words"),
+    [
+        ("settle", (1, ""), "udev has not finished"),
+        ("lvm systemid", "  system ID: ", "system ID is '' instead of db2"),
+        ("vgchange", (5, ""), "LVM would not hand db-vg over"),
+    ],
+)
+def test_verify_rehearses_the_change_of_the_owner(passive, word, answer, words):
+    assert passive.unfit(activation) == []
+    passive.answers[word] = answer
+    (one,) = passive.unfit(activation)
+    assert words in one["found"] and not one["warning"]
+
+
+def test_a_driver_that_can_be_loaded_is_loaded(passive):
+    passive.write("filesystems")
+    passive.answers["modprobe fs-ext4"] = lambda *_: passive.write("filesystems", "\text4\n") and ""
+    assert passive.unfit(activation) == []
+
+
+@pytest.mark.parametrize(
+    ("disabled", "found"), [("0", []), ("1", ["network-lost"]), (None, ["network-lost"])]
+)
+def test_an_ipv6_vip_needs_ipv6_on_its_interface(passive, disabled, found):
+    next(iter(passive.document["vips"].values()))["address"] = "fd00::50"
+    if disabled:
+        passive.write("ipv6/vec0/disable_ipv6", f"{disabled}\n")
+    assert codes(passive.unfit(network)) == found
 
 
 def test_a_holder_of_the_port_that_is_being_started_is_no_other_program(passive):

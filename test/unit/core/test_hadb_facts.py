@@ -85,7 +85,8 @@ def test_the_kernel_gets_time_to_ask_and_no_more(node, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("is_active", "told"), [(True, {"is_drained": False}), (False, {"takeover": "?", "unfit": []})]
+    ("is_active", "told"),
+    [(True, {"is_drained": False, "against_a_move": []}), (False, {"takeover": "?", "unfit": []})],
 )
 def test_before_a_switchover_the_passive_node_makes_the_costly_checks(monkeypatch, is_active, told):
     one = Node(monkeypatch, **{"pacemaker.takeover": lambda: "?"})

@@ -113,6 +113,13 @@ def test_a_switchover_is_two_jobs_unless_the_server_needs_a_drain(
     assert operator.nodes.questions == ["hadb.facts", *between, "pacemaker.move"]
 
 
+@pytest.mark.parametrize("test", [True, False])
+def test_no_switchover_begins_that_the_active_node_knows_to_fail(operator: Operator, test: bool) -> None:
+    against = [{"code": "files-removed", "found": "the redo log is gone", "remedy": "save the data"}]
+    operator.nodes.answers["hadb_facts"] = shares({"is_drained": True, "against_a_move": against})
+    assert "nothing was moved: the redo log is gone" in operator.runner.switchover(test=test)["error"]
+
+
 def test_the_first_job_of_a_switchover_refuses_an_unfit_target(operator: Operator) -> None:
     operator.nodes.answers["hadb_facts"] = shares(
         {"is_drained": True}, [{"found": "no LUN", "remedy": "map it"}]

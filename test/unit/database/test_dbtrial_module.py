@@ -64,7 +64,7 @@ def judged(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., lis
         (tmp_path / "meminfo").write_text(memory)
         monkeypatch.setattr(option_trial, "MEMORY", str(tmp_path / "meminfo"))
         monkeypatch.setattr(option_trial, "_ACCEPTED", str(tmp_path / "accepted"))
-        monkeypatch.setattr(option_trial, "_PACKAGES", str(tmp_path / "packages"))
+        monkeypatch.setattr(option_trial, "PACKAGES", str(tmp_path / "packages"))
         text = config.format(user=getpass.getuser(), data=tmp_path)
         found: list[str] = module.faults(text, settings=PILLAR, **how)
         assert not (tmp_path / "run").exists()

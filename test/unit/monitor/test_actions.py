@@ -184,3 +184,22 @@ def test_a_start_that_lacked_its_luns_is_tried_again_once_they_are_there(
     fail_counts.FailCounts(node).act()
     assert cluster.changes == [f"attrd_updater --delete --name {FAILED_START}"] * is_cleared
     assert mark.exists() != is_cleared
+
+
+@pytest.mark.parametrize(
+    ("count", "failing", "is_cleared"),
+    [("INFINITY", (), True), ("INFINITY", ("fence_ipmilan",), False), ("0", (), False)],
+)
+def test_a_fence_device_is_tried_again_once_it_answers(
+    node, cluster, monkeypatch, count, failing, is_cleared
+):
+    name = "fail-count-fence-db2#start_0"
+    found = f'<nvpair id="status-1-fail-count-fence-db2.start_0" name="{name}" value="{count}"/>'
+
+    def with_count(argv, **how):
+        return {"retcode": 0, "stdout": found} if "--xpath" in argv else cluster(argv, **how)
+
+    monkeypatch.setattr(fail_counts, "directly", with_count)
+    cluster.failing.update(failing)
+    fail_counts.release_fence_devices(node)
+    assert cluster.changes == [f"attrd_updater --delete --name {name}"] * is_cleared
