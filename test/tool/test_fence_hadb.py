@@ -243,7 +243,7 @@ def test_only_a_living_rival_of_a_node_without_the_database_gets_a_head_start(
     agent.program("ping", f'#!/bin/sh\necho "$*" >>"$0.log"\nexit {ping}\n')
     done = agent.run("off", database if mounted else "", **head)
     assert (result(done), agent.bmc.power, agent.waits) == ((0, ""), "off", waits)
-    assert agent.noted("bin/ping.log") == ["-n -q -c 5 -i 0.1 -W 0.4 10.20.0.12"]
+    assert agent.noted("bin/ping.log")[0] == "-n -q -c 5 -i 0.1 -W 0.4 10.20.0.12"
     if waits:
         agent.await_log("the node with the database has 7 s")
     if told := {ANSWERS: "db2 was on and answered a ping", SILENT: "db2 was on and did not answer a ping"}.get(ping):
@@ -430,3 +430,48 @@ def test_a_bmc_that_fails_holds_the_next_level_back_for_the_node_that_is_to_lose
     race = {"head_start": "7", "database_mount": "/mnt", "hold_next": "1"}
     done = agent.run("off", "/mnt" if mounted else "", username="nobody", **race)
     assert (done.returncode, agent.waits) == (1, waits)
+
+
+SERVES = "ok serves"
+TARGET = {"target_address": "10.20.0.12"}
+
+
+@pytest.mark.parametrize(("action", "before", "switched", "says"), [
+    ("reboot", "1", ["0", "1"], "was switched off, and is on again"),
+    ("off", "1", ["0"], "was switched off, and stays off"),
+    ("reboot", "0", [], "Nothing was switched"),
+])  # fmt: skip
+def test_a_bmc_is_not_believed_while_the_target_serves(agent, action, before, switched, says):
+    (agent.home / "power").write_text(f"{before}\n")
+    agent.program("ping", "#!/bin/sh\nexit 0\n")
+    agent.sees(SERVES)
+    done = agent.run(action, **TARGET)
+    assert (done.returncode, agent.noted("switch.log"), agent.switching_on) == (1, switched, False)
+    assert "db2 is not fenced" in done.stderr and says in done.stderr and "hadb:nodes:db2:bmc" in done.stderr
+    agent.await_log(says)
+    assert not (agent.home / f"memory/fenced-{ADDRESS}").exists()
+
+
+def test_another_machine_that_stays_off_after_a_reboot_is_reported(agent):
+    agent.program("ping", "#!/bin/sh\nexit 0\n")
+    agent.sees(SERVES)
+    agent.switch('echo 0 >"$1"')
+    done = agent.run("reboot", power_timeout="0", **TARGET)
+    assert (done.returncode, "stays off, switch it on by hand" in done.stderr) == (1, True)
+
+
+@pytest.mark.parametrize("before", ["0", "1"])
+@pytest.mark.parametrize(("ping", "views"), [
+    # The power goes a moment after the BMC's report.
+    ("exit 0", [SERVES, SERVES, "ok silent"]),
+    ("exit 0", ["ok answers"]),
+    ("exit 0", ["unknown unknown"]),
+    # A target that is silent, or falls silent with its power, costs no look, which would find another host here.
+    ("exit 1", [SERVES]),
+    ('grep -q 1 "${0%/*}/../power"', [SERVES]),
+])  # fmt: skip
+def test_a_bmc_is_believed_unless_the_target_lives_and_keeps_serving(agent, before, ping, views):
+    (agent.home / "power").write_text(f"{before}\n")
+    agent.program("ping", f"#!/bin/sh\n{ping}\n")
+    agent.sees(*views)
+    assert (result(agent.run("off", **TARGET)), agent.bmc.power) == ((0, ""), "off")

@@ -368,3 +368,14 @@ def test_the_luns_stay_with_a_lost_peer_that_serves_or_may_do_so(node, view, hol
     node.program("python3", f"#!/bin/sh\necho {view}\n")
     node.environment["HADB_CODE"] = str(node.home)
     assert (node.fence("off")[0], node.reservation[1]) == (int(holder == OTHER), holder)
+
+
+@pytest.mark.parametrize(("view", "code"), [("ok serves", 1), ("ok answers", 0), ("unknown unknown", 0)])
+def test_a_target_that_serves_after_the_wait_is_not_fenced(node, view, code):
+    node.array({"peer sda": OTHER}, "peer sda")
+    node.program("sleep", f"#!/bin/sh\n: >{node.home}/waited\n")
+    node.program("python3", f"#!/bin/sh\n[ -e {node.home}/waited ] && echo {view} || echo ok silent\n")
+    node.environment["HADB_CODE"] = str(node.home)
+    ended, said = node.fence("off", settle="40")
+    assert (ended, node.reservation[1]) == (code, OWN)
+    assert ("has not reset itself within 40 s" in said) == bool(code)

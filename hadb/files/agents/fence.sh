@@ -164,6 +164,25 @@ refuse_without_network() {
     [ "$network" != lost ] || finish 1 "this node has lost the client network, so it does not fence $target, which may have it"
 }
 
+# still_serves: whether a server keeps greeting at a VIP that this node does not hold. Silence, a port that is only held,
+# and unknown all count as no. A BMC may report "off" a moment before the power is gone, so a greeting must last for 5 s.
+still_serves() {
+    for look_pause in 1 1 1 1 1 ''; do
+        look_out --peer
+        [ "$peer" = serves ] || return 1
+        # The pause also keeps the ARP requests below a switch's limit.
+        [ -z "$look_pause" ] || sleep "$look_pause"
+    done
+}
+
+# not_fenced CAUSE_AND_REMEDY...: ends the action after still_serves was true.
+not_fenced() {
+    set -- "$target is not fenced, because a server still answers at a VIP: $*." \
+        "If $target is off, another host has that VIP: remove it there"
+    log err "$@"
+    finish 1 "$@"
+}
+
 give_head_start() {
     delay=$((head_start + tie_break))
     log notice "$target has left the membership but may be alive: the node with the database has $delay s to switch this one off"
