@@ -91,6 +91,7 @@ SCENARIOS = (
     faults_sbd.PROTECTED,
     Scenario("sbd, array pauses for two minutes", pause_array, budget=160.0, cases=("S4",)),
     Scenario("sbd stopped by hand", stop_sbd),
+    faults_sbd.UNREAD_PILL,
     Scenario("sbd, timers shortened", shorten_timers),
     _again(faults_sbd.PLUG_PULLED, "short timers", budget=45.0),
     _again(faults_sbd.PATH_LOST_ALONE, "short timers"),

@@ -124,6 +124,31 @@ def protect_lun(stage: Stage) -> None:
         assert fenced.returncode, "fencing has succeeded without a poison pill"
 
 
+def poison_without_sbd(stage: Stage) -> None:
+    """sbd has ended on the active node: the agent fails, takes its pill back, and sbd can start again."""
+    lab, target = stage.lab, stage.active
+    fence = f"fence_hadb_sbd --action=reboot --nodename={target} --devices={_DEVICE}"
+
+    def mailbox() -> str:
+        slots = lab.ask(stage.passive, f"sbd -d {_DEVICE} list").stdout.splitlines()
+        return next(words[2] for words in map(str.split, slots) if words[1] == target)
+
+    with undisturbed(stage):
+        # After SIGTERM sbd disarms the watchdog. After SIGKILL the watchdog would reset the node.
+        lab.ask(target, "systemctl kill --kill-who=main sbd")
+        try:
+            stage.wait_told(f"sbd does not run on {target}")
+            until(lambda: not stage.pid(target, "sbd"), SEEN_SECONDS, "sbd still runs", POLL)
+            fenced = lab.ask(stage.passive, fence, check=False, timeout=2 * FAILOVER)
+            assert fenced.returncode == 1, "fencing has succeeded although the target serves"
+            assert f"{target} is not fenced" in fenced.stderr, fenced.stderr
+            until(lambda: mailbox() == "clear", SEEN_SECONDS, "the pill is not taken back", POLL)
+        finally:
+            repaired = lab.apply()
+        assert repaired.returncode == 0
+        stage.wait_told("OK: ")
+
+
 def _isolate(stage: Stage, node: str) -> float:
     began = time.monotonic()
     for link in ("mgmt", "hb1", "hb2"):
@@ -155,6 +180,7 @@ ACTIVE_ISOLATED = Scenario("sbd, active loses all ethernet", isolate_active, fen
                            explained=DEVICES, eyes="san1", cases=("F5",))  # fmt: skip
 PATH_LOST_ALONE = Scenario("sbd, last node loses a path", lose_a_path_alone, budget=LOST_PATH, cases=("S6",))
 PROTECTED = Scenario("sbd, lun write-protected", protect_lun, fencing_fails=_PASSIVE, explained=DEVICES)
+UNREAD_PILL = Scenario("sbd, nobody reads the pill", poison_without_sbd)
 # For the site with everything on.
 SCENARIOS = (
     Scenario("sbd and quorum device, array pauses", partial(pause_array, seconds=25.0), budget=65.0, cases=("S4",)),
