@@ -31,6 +31,15 @@ def paths(node: Node) -> Iterator[Finding]:
     yield from _of_paths(node, luns)
 
 
+def watched(node: Node) -> Iterator[Finding]:
+    """Each LUN's paths are of a kind that :func:`paths` and :func:`patience` can judge."""
+    for wwid, lun in block.paths(node.run_all, node.luns).items():
+        stateless = [name for name in lun["paths"] if not block.has_state(name)]
+        # Where hadb manages multipath, a missing map is a finding of its own.
+        unjoined = [] if lun["multipath"] or node.multipath else sorted(set(map(block.disk_of, lun["paths"])))
+        yield from storage_ready.unwatched(wwid, stateless, unjoined)
+
+
 def patience(node: Node) -> list[Finding]:
     """Whatever waits for the volume outlasts a path failover."""
     timers = timeouts.Timers(**node.timers, path_failover=transport.path_failover(node.run_all, node.luns))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import re
 import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -15,6 +16,9 @@ from hadb_core.storage import block_devices, lvm_report, lvm_site, storage_ready
 
 BLOCK, DEV = Path("/sys/class/block"), Path("/dev")
 _TIMEOUT = 10  # s
+# Under NVMe's own multipath the disk nvme0n1 has the hidden paths nvme0c0n1, nvme0c1n1, ..., one for each controller
+# (drivers/nvme/host/core.c).
+_NVME_DISK, _NVME_PATH = re.compile(r"(nvme\d+)(n\d+)"), re.compile(r"(nvme\d+)c\d+(n\d+)")
 
 
 def nodes() -> dict[str, block_devices.Node]:
@@ -59,7 +63,8 @@ def paths(run_all: RunAll, wwids: Sequence[str]) -> dict[str, Any]:
     }
     if others := [wwid for wwid in wwids if wwid not in seen]:
         for lun in shapes(run_all, nodes(), others):
-            seen[lun.wwid] = [path.name for path in lun.paths], lun.map.dm_name if lun.map else None
+            names = [name for disk in lun.paths for name in _paths_of(disk.name)]
+            seen[lun.wwid] = names, lun.map.dm_name if lun.map else None
     return {
         wwid: {"paths": {name: _state(name) for name in sorted(names)}, "multipath": map_name}
         for wwid, (names, map_name) in seen.items()
@@ -97,7 +102,26 @@ def device(link: str) -> Path | None:
     return BLOCK / (DEV / link).resolve().name if (DEV / link).exists() else None
 
 
+def disk_of(path: str) -> str:
+    """Return the disk through which a path is used: itself, unless it is a path of NVMe's own multipath."""
+    return "".join(match.groups()) if (match := _NVME_PATH.fullmatch(path)) else path
+
+
+def has_state(path: str) -> bool:
+    """Return whether the kernel reports if this path works. :func:`paths` calls any other one running."""
+    return (BLOCK / path / "device/state").exists()
+
+
+def _paths_of(disk: str) -> list[str]:
+    match = _NVME_DISK.fullmatch(disk)
+    hidden = [entry.name for entry in BLOCK.glob(f"{match[1]}c*{match[2]}")] if match else []
+    return hidden or [disk]
+
+
 def _state(disk: str) -> str:
+    # Not "inaccessible", which is the passive side of an array.
+    if disk.startswith("nvme") and _stripped(BLOCK / disk / "ana_state") == "persistent-loss":
+        return "persistent-loss"
     # Only SCSI disks have that file; NVMe has its controller's there.
     state = _stripped(BLOCK / disk / "device/state")
     return "running" if state in ("", "live") else state

@@ -21,7 +21,9 @@ def path_failover(run_all: RunAll, wwids: Sequence[str], fast_io_fail_tmo: int |
     """
     seconds = [0]
     for lun in block.paths(run_all, wwids).values():
-        if lun["multipath"] or fast_io_fail_tmo:
+        if nvme := [name for name in lun["paths"] if block.disk_of(name) != name]:
+            seconds += (_of_nvme_path(block.BLOCK / name) for name in nvme if len(nvme) > 1)
+        elif lun["multipath"] or fast_io_fail_tmo:
             planned = None if lun["multipath"] else fast_io_fail_tmo
             seconds += (_of_path(block.BLOCK / name, planned, len(lun["paths"]) > 1) for name in lun["paths"])
     return max(seconds)
@@ -43,6 +45,13 @@ def _of_path(disk: Path, planned: int | None, has_others: bool) -> int:
             is_off = files.text(port / "fast_io_fail_tmo").strip() == "off"
             return planned or _number(port / ("dev_loss_tmo" if is_off else "fast_io_fail_tmo"))
     return _command_timeout(disk) if has_others else 0
+
+
+def _of_nvme_path(path: Path) -> int:
+    # A keep-alive is sent every kato / 2 and times out after kato. Then NVMe's own multipath moves the I/O at once
+    # (drivers/nvme/host/core.c). PCIe has no keep-alive.
+    keep_alive = int(files.read(path / "device/kato") or 0)
+    return math.ceil(1.5 * keep_alive) or _command_timeout(path)
 
 
 def _iscsi_detection(disk: Path, device: Path, session: Path) -> int:

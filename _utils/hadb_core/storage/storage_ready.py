@@ -56,6 +56,25 @@ def paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool, most: int =
         )
 
 
+def unwatched(wwid: str, stateless: Collection[str], unjoined: Collection[str]) -> Iterator[Finding]:
+    """Yield that hadb cannot judge a LUN's paths.
+
+    stateless, unjoined
+        Its disks whose driver reports no state; its disks if neither a multipath map nor NVMe joins them.
+    """
+    if stateless:
+        why = f"the kernel reports no state for {', '.join(stateless)}"
+    elif len(unjoined) > 1:
+        why = f"no multipath map joins {', '.join(unjoined)}"
+    else:
+        return
+    yield finding(
+        "paths-unwatched",
+        f"the paths of LUN {wwid} are not watched: {why}",
+        "monitor them by other means, and keep hadb:storage:max_pause above the time of a path failover",
+    )
+
+
 def group(name: str, nodes: Collection[str], volume: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield what is wrong with the volume group, given ``volume`` of ``halvm.readiness``."""
     if not volume["exists"]:
