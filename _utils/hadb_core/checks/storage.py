@@ -9,18 +9,18 @@ from typing import Any
 
 from hadb_core import files, resources, timeouts
 from hadb_core.checks.node import Node
-from hadb_core.effects import block, places, reserve_file, transport
+from hadb_core.effects import block, places, reserve_file, transport, write_protection
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.findings import Finding, finding
 from hadb_core.process import ANY_ANSWER, run
-from hadb_core.storage import lvm_report, lvm_site, storage_ready
+from hadb_core.storage import lvm_report, lvm_site, read_only, storage_ready
 
 EXT4 = Path("/sys/fs/ext4")
 _TIMEOUT = 10  # s
 
 
 def paths(node: Node) -> Iterator[Finding]:
-    """Each LUN has all its paths, and a multipath map."""
+    """Each LUN has all its paths and a multipath map, and would take the passive node's writes."""
     luns = block.paths(node.run_all, node.luns)
     try:
         luns = block.with_dead_paths(node.run_all, luns)
@@ -99,6 +99,17 @@ def _of_paths(node: Node, luns: Mapping[str, Any]) -> Iterator[Finding]:
         notes.most_paths[wwid] = max(notes.most_paths.get(wwid, 0), len(lun["paths"]))
     for wwid in node.luns:
         yield from storage_ready.paths(wwid, luns.get(wwid), node.multipath, notes.most_paths.get(wwid, 0))
+    # The active node's own writes show whether it can write.
+    if not node.has_volume():
+        yield from _read_only(luns)
+
+
+def _read_only(luns: Mapping[str, Any]) -> Iterator[Finding]:
+    protections = write_protection.read(luns)
+    for wwid, protection in protections.items():
+        yield from read_only.findings(wwid, protection)
+    if unknown := [wwid for wwid, protection in protections.items() if protection.is_unknown]:
+        raise Refused(f"no path of LUN {', '.join(unknown)} answers whether it is write-protected")
 
 
 def _volume(node: Node, luns: Mapping[str, Any]) -> dict[str, Any] | None:
