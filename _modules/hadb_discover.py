@@ -17,10 +17,11 @@ from hadb_core.adoption import items, of_cluster, of_corosync, of_server
 from hadb_core.corosync import corosync_conf
 from hadb_core.database import db_memory
 from hadb_core.effects import cluster, places
+from hadb_core.errors import Refused
 from hadb_core.pacemaker import cib_wanted
 from hadb_core.pillar import discovery
 from hadb_core.process import run
-from hadb_core.storage import lvm_report
+from hadb_core.storage import block_lun, lvm_report
 
 __virtualname__ = "hadb"
 
@@ -200,12 +201,21 @@ def living() -> dict[str, Any]:
         "objects": objects,
         "corosync": text,
         "addresses": _addresses(text or ""),
-        "luns": {lun["wwid"]: lun["pv"]["vg"] for lun in __salt__["halvm.luns"]() if lun["pv"]},
+        "luns": _volume_groups(points),
         "server": server,
         "options": options,
         "types": {point: mount.type for point in points if (mount := places.mounted(point))},
         "user": _account(options.get("user") or _USER),
     }
+
+
+def _volume_groups(points: list[str]) -> dict[str, str | None]:
+    """Return the volume group of each LUN. Refuses if one below these mount points cannot be read."""
+    luns = __salt__["halvm.luns"]()
+    for lun in luns:
+        if "error" in lun and set(lun["mounts"]) & set(points):
+            raise Refused(f"the cluster needs LUN {lun['wwid']}, but {lun['error']}", block_lun.CHECK_PATHS)
+    return {lun["wwid"]: lun["pv"]["vg"] for lun in luns if lun["pv"]}
 
 
 def adoption() -> dict[str, list[str]]:

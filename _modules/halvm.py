@@ -85,7 +85,8 @@ def luns(wwids=None):
     device, uuid, label}], partitions: [{number, name, start, size, uuid, type, device}], holders: [...],
     mounts: [...], pv: {vg, vg_uuid, uuid} or None}``. A partition that the kernel does not know, or not in its length, has the device
     ``""``; ``pv["vg"]`` is ``""`` without a group and None where lvm2 is not installed to tell.
-    Works without lvm2 and multipath-tools. Raises when something cannot be read.
+    Works without lvm2 and multipath-tools. Raises when one of ``wwids`` cannot be read. Without ``wwids`` such a LUN is
+    listed with ``error``, the reason, and a signature of type ``unreadable``.
 
     CLI Example:
 
@@ -93,10 +94,11 @@ def luns(wwids=None):
 
         salt '*' halvm.luns
     """
+    read = lun_content.survey if wwids is None else lun_content.read
     with naming_version(__salt__["cmd.run_all"]):
         found = _settled(lambda known: [
             {**_identity(shape), **content}
-            for shape, content in lun_content.read(__salt__["cmd.run_all"], block.shapes(__salt__["cmd.run_all"], known, wwids), known, _mounts(), _swaps())
+            for shape, content in read(__salt__["cmd.run_all"], block.shapes(__salt__["cmd.run_all"], known, wwids), known, _mounts(), _swaps())
         ])
         if any(one["type"] == "LVM2_member" for lun in found for one in lun["signatures"]):
             groups = report()

@@ -66,7 +66,8 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         key = _key(cluster_name, shared) if cluster_name else ""
         nodes = __salt__["halvm.nodes"]()
         if others := multipath_config.others(nodes, wwids):
-            found = __salt__["halvm.luns"](list(others))
+            # Not by their WWIDs, which fails for one that cannot be read.
+            found = [lun for lun in __salt__["halvm.luns"]() if lun["wwid"] in others]
             multipath_config.check_left_out(multipath_config.left_out(nodes, wwids, found), found)
         steps, remarks = _multipath_conf_steps(multipath_config.render(shared, settings, key), shared)
         # On a blank node the package starts and enables it.

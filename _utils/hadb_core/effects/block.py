@@ -112,6 +112,12 @@ def has_state(path: str) -> bool:
     return (BLOCK / path / "device/state").exists()
 
 
+def is_pathless(whole: block_devices.Node, known: Mapping[str, block_devices.Node]) -> bool:
+    """Return whether the kernel has removed or given up all paths of a multipath map."""
+    below = (node.name for node in known.values() if whole.name in node.holders)
+    return all(_state(name) in ("offline", "transport-offline") for name in below)
+
+
 def _paths_of(disk: str) -> list[str]:
     match = _NVME_DISK.fullmatch(disk)
     hidden = [entry.name for entry in BLOCK.glob(f"{match[1]}c*{match[2]}")] if match else []

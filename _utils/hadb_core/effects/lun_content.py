@@ -9,7 +9,8 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from hadb_core.errors import Refused, Unreadable
+from hadb_core.effects import block
+from hadb_core.errors import HadbError, Refused, Unreadable, reason
 from hadb_core.process import RunAll, run
 from hadb_core.storage import block_devices, block_lun, lvm_report
 from hadb_core.storage.block_devices import LunNodes, Node
@@ -32,13 +33,10 @@ def read(
     known, mounts, swaps
         All block devices, and the device numbers of what is mounted and swapped to.
     """
-    above = {shape.wwid: block_devices.holders(shape.family, known) for shape in shapes}
-    used = {
-        shape.wwid: block_devices.used_by([*shape.family, *above[shape.wwid]], mounts, swaps)
-        for shape in shapes
-    }
+    shapes = [_through_working_path(shape) for shape in shapes]
+    usage = {shape.wwid: _usage(shape, known, mounts, swaps) for shape in shapes}
     # The other node may have written; drop what this kernel remembers of the devices.
-    if stale := [file for shape in shapes if not used[shape.wwid] for file in _files(shape)]:
+    if stale := [file for shape in shapes if not usage[shape.wwid]["mounts"] for file in _files(shape)]:
         run(run_all, ["blockdev", "--flushbufs", *stale])
     whole = _signatures(run_all, [shape.head for shape in shapes])
     tables = {shape.wwid: _table(run_all, shape, whole[shape.head.name]) for shape in shapes}
@@ -55,16 +53,73 @@ def read(
         (
             shape,
             {
-                "devs": sorted(node.dev for node in shape.family),
+                **usage[shape.wwid],
                 "signatures": whole[shape.head.name] + _inside(run_all, shape, tables[shape.wwid], inside),
                 "partitions": tables[shape.wwid],
-                "holders": [node.dm_name or node.name for node in above[shape.wwid]],
-                "mounts": used[shape.wwid],
                 "pv": None,
             },
         )
         for shape in shapes
     ]
+
+
+def survey(
+    run_all: RunAll,
+    shapes: Sequence[LunNodes],
+    known: Mapping[str, Node],
+    mounts: Mapping[str, list[str]],
+    swaps: Collection[str],
+) -> list[tuple[LunNodes, Found]]:
+    """Return what :func:`read` does, but a LUN that cannot be read has an ``error`` instead of failing the others."""
+
+    def unread(shape: LunNodes, why: str) -> tuple[LunNodes, Found]:
+        # With a signature, no caller can take it for blank.
+        signature = {"type": "unreadable", "offset": 0, "device": shape.head.path, "uuid": "", "label": ""}
+        content = {"signatures": [signature], "partitions": [], "pv": None, "error": why}
+        return shape, {**_usage(shape, known, mounts, swaps), **content}
+
+    def attempt(some: Sequence[LunNodes]) -> list[tuple[LunNodes, Found]]:
+        try:
+            return read(run_all, some, known, mounts, swaps)
+        except HadbError as error:
+            if len(some) > 1:
+                return [found for shape in some for found in attempt([shape])]
+            if block.nodes() != known:
+                raise  # Devices have come or gone meanwhile, so the caller reads again.
+            return [unread(shape, reason(error)) for shape in some]
+
+    # A map without a path may queue a read for ever.
+    dead = [shape for shape in shapes if shape.map and block.is_pathless(shape.map, known)]
+    found = [unread(shape, f"{shape.head.path} has no working path") for shape in dead]
+    found += attempt([shape for shape in shapes if shape not in dead])
+    return sorted(found, key=lambda one: one[0].wwid)
+
+
+def _through_working_path(shape: LunNodes) -> LunNodes:
+    """Return a LUN without a map with a readable path as its head: an array's standby paths refuse reads."""
+    if shape.map:
+        return shape
+    errors = []
+    for path in shape.paths:
+        try:
+            _readable(path.kernel_path, 0, path.size)
+        except HadbError as error:
+            errors.append(reason(error))
+        else:
+            return shape.through(path)
+    raise Refused(", ".join(errors), block_lun.CHECK_PATHS)
+
+
+def _usage(
+    shape: LunNodes, known: Mapping[str, Node], mounts: Mapping[str, list[str]], swaps: Collection[str]
+) -> Found:
+    """Return ``{devs, holders, mounts}`` of a LUN, which the kernel knows without reading it."""
+    above = block_devices.holders(shape.family, known)
+    return {
+        "devs": sorted(node.dev for node in shape.family),
+        "holders": [node.dm_name or node.name for node in above],
+        "mounts": block_devices.used_by([*shape.family, *above], mounts, swaps),
+    }
 
 
 def _files(shape: LunNodes) -> list[str]:
@@ -138,9 +193,7 @@ def _data(node: Node, begin: int) -> list[Found]:
                         }
                     ]
     except OSError as error:
-        raise Refused(
-            f"{node.path} cannot be read: {error.strerror}", "`multipath -ll` on this node shows its paths"
-        ) from error
+        raise _io_error(node.path, error) from error
     return []
 
 
@@ -164,6 +217,8 @@ def _readable(device: str, offset: int, size: int) -> None:
                 if len(stream.read(length)) < length:
                     raise Unreadable(device, f"it ends before byte {start + length}")
     except OSError as error:
-        raise Unreadable(
-            device, f"{error.strerror} within {length} bytes of either end of the range"
-        ) from error
+        raise _io_error(device, error) from error
+
+
+def _io_error(device: str, error: OSError) -> Refused:
+    return Refused(f"{device} cannot be read: {error.strerror}", block_lun.CHECK_PATHS)

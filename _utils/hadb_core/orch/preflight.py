@@ -382,11 +382,16 @@ def _other_luns(document: Document, facts: Facts) -> Iterator[Finding]:
     listed = {*multipath_config.shared(document), *multipath["extra_wwids"]}
     for node, system in _systems(facts):
         luns = facts[node].get("luns", []) if multipath["manage"] and not system.get("paths") else []
-        used = [lun["wwid"] for lun in luns if lun["multipath"] and lun["signatures"] and lun["wwid"] not in listed]
+        used = [lun["wwid"] for lun in luns if lun["multipath"] and _seems_used(lun) and lun["wwid"] not in listed]
         try:
             multipath_config.check_left_out(used, luns)
         except Refused as refused:
             yield Finding(node, "storage", "", refused.reason, refused.remedy)
+
+
+def _seems_used(lun: Mapping[str, Any]) -> bool:
+    """Of a LUN that cannot be read, only the kernel's use of it is known."""
+    return bool(lun["holders"] or lun["mounts"] if "error" in lun else lun["signatures"])
 
 
 def _bmcs(document: Document, facts: Facts) -> Iterator[Finding]:

@@ -56,6 +56,11 @@ class LunNodes(NamedTuple):
     def head(self) -> Node:
         return self.map or self.paths[0]
 
+    def through(self, path: Node) -> LunNodes:
+        """Return this LUN, which has no map, with another of its paths as the head."""
+        partitions = {node.partition: node for node in self.family if node.parent == path.name}
+        return self._replace(paths=(path, *(one for one in self.paths if one != path)), partitions=partitions)
+
 
 def parse_udev(text: str) -> dict[str, dict[str, str]]:
     """Return the udev properties of each block device by kernel name.

@@ -19,6 +19,7 @@ _TABLE = frozenset({"gpt", "PMBR"})
 _OURS = "hadb-"
 DATA = "data"
 """The type of a signature for bytes that are not zero on a disk that has no other one."""
+CHECK_PATHS = "`multipath -ll` and `journalctl -k` on this node show its paths and their errors; check the LUN on the array"
 ALIGNMENT = 2**20
 # At the beginning; then as many pieces, evenly over the disk.
 _BEGINNING, _PIECE, _PIECES = 4 * 2**20, 2**16, 128
@@ -112,6 +113,8 @@ def stage(lun: Lun, vg: str) -> Stage:
     A volume group of the same name counts as ours here; whether it lies on exactly the LUNs of the
     pillar is for :func:`hadb_core.storage.storage_plan.known_vg` to say.
     """
+    if "error" in lun:
+        raise Refused(lun["error"], CHECK_PATHS)
     pv = lun["pv"]
     if pv and pv["vg"] == vg:
         return Stage.MEMBER

@@ -10,7 +10,7 @@ from hadb_core.storage.block_devices import Node
 
 
 def test_a_device_that_cannot_be_read_is_an_error(tmp_path):
-    with pytest.raises(Unreadable):
+    with pytest.raises(Refused, match=r"gone cannot be read: No such file.*What to do"):
         lun_content._readable(str(tmp_path / "gone"), 0, 4096)
     short = tmp_path / "short"
     short.write_bytes(b"x" * 4096)
