@@ -22,7 +22,7 @@ from hadb_core import VERSION, files, notices
 from hadb_core.backup import restic
 from hadb_core.checks import fresh
 from hadb_core.database import db_config, db_paths, db_tls
-from hadb_core.effects import attributes, db_drain, ports, server_paths
+from hadb_core.effects import attributes, block, db_drain, ports, server_paths, write_protection
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
 from hadb_core.findings import DIGEST
@@ -30,7 +30,7 @@ from hadb_core.monitor import packets
 from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once, runner
-from hadb_core.storage import reservation
+from hadb_core.storage import read_only, reservation
 
 __virtualname__ = "hadb"
 
@@ -289,6 +289,28 @@ def _clients(settings: Settings) -> list[dict[str, Any]]:
     ]
 
 
+def _luns(settings: Settings) -> list[dict[str, Any]]:
+    """Return ``halvm.luns``. While a LUN has yet to join the volume group, the pillar's also say whether it can."""
+    luns: list[dict[str, Any]] = __salt__["halvm.luns"]()
+    storage = settings["storage"]
+    wanted = {one["wwid"]: one for one in storage["luns"]}
+    ours = [lun for lun in luns if lun["wwid"] in wanted and lun["paths"] and "error" not in lun]
+    # A blank node that replaces a lost one has no lvm2 to name the group.
+    members = [lun for lun in ours if lun["pv"] and lun["pv"]["vg"] in (storage["vg"], None)]
+    joining = [lun for lun in ours if lun not in members and not wanted[lun["wwid"]].get("retire")]
+    # What a cluster has already is the status's to report: it must not keep anybody from upgrading or repairing it.
+    if not joining:
+        return luns
+    for lun in (*members, *joining):
+        lun["sector_size"] = block.sector_size(lun["paths"][0])
+    paths = block.paths(__salt__["cmd.run_all"], [lun["wwid"] for lun in joining])
+    protections = write_protection.read(paths)
+    for lun in joining:
+        found = read_only.findings(lun["wwid"], protections[lun["wwid"]])
+        lun["read_only"] = [{"found": one.found, "remedy": one.remedy} for one in found]
+    return luns
+
+
 def _volume(settings: Settings) -> dict[str, Any]:
     return __salt__["halvm.volume"](settings["storage"]["vg"], settings["storage"]["lv"])
 
@@ -334,7 +356,7 @@ def _switchover(settings: Settings) -> dict[str, Any]:
 
 _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "system": _system,
-    "luns": lambda settings: __salt__["halvm.luns"](),
+    "luns": _luns,
     "volume": _volume,
     "bmc": _bmc,
     "cipher_zero": _cipher_zero,

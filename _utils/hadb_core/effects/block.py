@@ -102,6 +102,11 @@ def device(link: str) -> Path | None:
     return BLOCK / (DEV / link).resolve().name if (DEV / link).exists() else None
 
 
+def sector_size(disk: str) -> int:
+    """Return the bytes of a disk's logical sector."""
+    return int(files.text(BLOCK / disk / "queue/logical_block_size"))
+
+
 def disk_of(path: str) -> str:
     """Return the disk through which a path is used: itself, unless it is a path of NVMe's own multipath."""
     return "".join(match.groups()) if (match := _NVME_PATH.fullmatch(path)) else path

@@ -65,6 +65,8 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _ids,
         _same_luns,
         _lun_contents,
+        _writable_luns,
+        _sector_sizes,
         _other_luns,
         _bmcs,
         _reserved,
@@ -374,6 +376,32 @@ def _lun_contents(document: Document, facts: Facts) -> Iterator[Finding]:
                     yield Finding(
                         node, "storage", f"{lun['wwid']} blank, or ours", refused.reason, refused.remedy
                     )
+
+
+def _writable_luns(document: Document, facts: Facts) -> Iterator[Finding]:
+    for node, known in facts.items():
+        for lun in known.get("luns", ()):
+            for one in lun.get("read_only", ()):
+                yield Finding(node, "storage", "", one["found"], one["remedy"])
+
+
+def _sector_sizes(document: Document, facts: Facts) -> Iterator[Finding]:
+    """LVM refuses mixed sizes only when the LUN is already partitioned. A node reports them while a LUN has yet to join."""
+    sizes = {
+        lun["wwid"]: lun["sector_size"] for known in facts.values() for lun in known.get("luns", ()) if "sector_size" in lun
+    }
+    if len(set(sizes.values())) > 1:
+        by_size = (
+            f"{size} bytes on {', '.join(wwid for wwid in sorted(sizes) if sizes[wwid] == size)}"
+            for size in sorted(set(sizes.values()))
+        )
+        yield Finding(
+            "cluster",
+            "storage",
+            f"one logical sector size in volume group {document['storage']['vg']}, because LVM does not mix them",
+            " and ".join(by_size),
+            "present the new LUN with the sector size of the others, or remove it from hadb:storage:luns",
+        )
 
 
 def _other_luns(document: Document, facts: Facts) -> Iterator[Finding]:
