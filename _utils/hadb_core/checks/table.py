@@ -78,6 +78,7 @@ CHECKS = (
     Check("files-forbidden", ERROR, ACTIVE, 30, data.needed_files),
     Check("network-unsteady", ERROR, PASSIVE, By.PROBES),
     Check("lun-unseen", ERROR, BOTH, 30, storage.paths),
+    Check("lun-read-only", ERROR, PASSIVE, 30, storage.paths),
     Check("volume-unseen", ERROR, BOTH, 30, storage.volume_group),
     Check("volume-foreign", ERROR, BOTH, 300, storage.volume_group),
     Check("volume-untakeable", ERROR, PASSIVE, 300, activation.driver),
@@ -153,6 +154,7 @@ CHECKS = (
     Check("share-filling", WARNING, ACTIVE, By.ARCHIVER),
     # A site may have chosen these, so they must not keep its status at WARNING.
     Check("single-path", WARNING, BOTH, By.VERIFY, storage.paths),
+    Check("paths-unwatched", WARNING, BOTH, By.VERIFY, storage.watched),
     Check("delay-below-pill", WARNING, ACTIVE, By.VERIFY, sbd.safety),
     Check("operation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("reservation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),

@@ -230,6 +230,7 @@ class Host:
         self.write("dev/dm-0")
         self.link(f"dev/disk/by-id/dm-uuid-mpath-{WWID}", "dev/dm-0")
         for disk in ("sda", "sdb"):
+            self.write(f"dev/{disk}")
             self.write(f"block/{disk}/device/state", "running\n")
             self.write(f"block/{disk}/queue/io_timeout", "30000\n")
             self.link(f"block/dm-0/slaves/{disk}", f"block/{disk}")

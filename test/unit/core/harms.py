@@ -386,6 +386,8 @@ HARMS = (
     Harm("path-lost", "has 1 of 2 paths: the kernel has removed the others", later=lose_paths),
     Harm("lun-unseen", "has 0 of 2 paths", answering("multipathd", "sda faulty\nsdb i/o timeout")),
     Harm("single-path", "has one path only", removing("block/dm-0/slaves/sdb")),
+    Harm("paths-unwatched", "the kernel reports no state for sdb", removing("block/sdb/device/state")),
+    Harm("lun-read-only", "the kernel has ro=1 for dm-0", lambda host: host.write("block/dm-0/ro", "1\n")),
     Harm("no-multipath", "has no multipath map", unmap),
     Harm("volume-unseen", "volume group db-vg is not seen, although its LUNs are", answering("vgs", (5, ""))),
     Harm("volume-unseen", "volume group db-vg lacks 17 physical volumes", answering("vgs", group(missing=17))),
