@@ -22,7 +22,7 @@ from hadb_core import VERSION, files, notices
 from hadb_core.backup import restic
 from hadb_core.checks import fresh
 from hadb_core.database import db_config, db_paths, db_tls
-from hadb_core.effects import attributes, block, db_drain, ports, server_paths, write_protection
+from hadb_core.effects import attributes, block, db_drain, ports, redfish, server_paths, write_protection
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
 from hadb_core.findings import DIGEST
@@ -229,7 +229,7 @@ def _bmc(settings: Settings) -> dict[str, Any]:
     peer = documents.peer_of(settings, socket.gethostname())
     node = settings["nodes"][peer]
     agents = [device["agent"] for device in node.get("fencing", {}).values()]
-    if _lacks_ipmitool(settings, peer) or not all(map(salt.utils.path.which, agents)):
+    if _lacks_bmc_client(settings, peer) or not all(map(salt.utils.path.which, agents)):
         return {"not_installed": True}
     known = (
         __salt__["ipmitool.access"](node["bmc"]["address"])
@@ -240,9 +240,12 @@ def _bmc(settings: Settings) -> dict[str, Any]:
     return {**known, "faults": [*known["faults"], *others]}
 
 
-def _lacks_ipmitool(settings: Settings, peer: str) -> bool:
-    needed = "bmc" in settings["nodes"][peer] and not ipmi_access.speaks_redfish(settings["fencing"])
-    return needed and salt.utils.path.which("ipmitool") is None
+def _lacks_bmc_client(settings: Settings, peer: str) -> bool:
+    if "bmc" not in settings["nodes"][peer]:
+        return False
+    if ipmi_access.speaks_redfish(settings["fencing"]):
+        return not redfish.is_installed()
+    return salt.utils.path.which("ipmitool") is None
 
 
 def _fenced(settings: Settings) -> dict[str, Any]:
@@ -256,7 +259,7 @@ def _fenced(settings: Settings) -> dict[str, Any]:
 
 def _cipher_zero(settings: Settings) -> dict[str, Any]:
     peer = documents.peer_of(settings, socket.gethostname())
-    if _lacks_ipmitool(settings, peer):
+    if _lacks_bmc_client(settings, peer):
         return {"not_installed": True}
     if "bmc" not in settings["nodes"][peer]:
         return {"refused": True}

@@ -27,7 +27,7 @@ from hadb_core.checks import table
 from hadb_core.effects import redfish
 from hadb_core.errors import CommandFailed, HadbError, Invalid, NotProven, Refused
 from hadb_core.fencing import ipmi_access, ipmi_answers, ipmi_passwords
-from hadb_core.fencing.ipmi_refusal import PASSWORD, PRIVILEGE, SILENT, LoginFailed, cause
+from hadb_core.fencing.ipmi_refusal import BUSY, PASSWORD, PRIVILEGE, SILENT, LoginFailed, cause
 from hadb_core.pillar import document
 from hadb_core.process import Result, naming_version, run
 
@@ -79,7 +79,8 @@ def login(
 
     ``{"power": "on", "cause": "", "reason": "", "remedy": ""}``. Without a login ``power`` is None, ``reason`` and
     ``remedy`` are sentences, and ``cause`` is one of ``password``, ``account``, ``cipher``, ``privilege``, ``busy``
-    and ``silent``.
+    and ``silent``; over Redfish also ``system``, ``forbidden`` and ``error``. ``privilege`` includes a BMC that lets
+    the account in, but says that it would not cut the power.
 
     address
         The BMC's address.
@@ -105,9 +106,8 @@ def login(
         power = _login(account, _LIKE_THE_AGENT)
     except LoginFailed as error:
         return {"power": None, "cause": error.cause, "reason": error.reason, "remedy": error.remedy}
-    if "system" in account and (role := redfish.lesser_role(account)):
-        reason = f"the account '{account['username']}' has the role {role}, which may not switch the power"
-        return {"power": None, "cause": PRIVILEGE, "reason": reason, "remedy": "give it the role Operator in the BMC"}
+    if "system" in account and (objection := redfish.objection(account)):
+        return {"power": None, "cause": PRIVILEGE, "reason": objection.reason, "remedy": objection.remedy}
     return {"power": power, "cause": "", "reason": "", "remedy": ""}
 
 
@@ -375,8 +375,8 @@ def _login(account: dict[str, str], patience: tuple[str, ...] = _PATIENCE) -> st
     except CommandFailed as error:
         if error.code == _NOT_INSTALLED:
             raise
-        # A slow login looks like a wrong password, or like silence.
-        if patience != _AGAIN and cause(error.err) in (PASSWORD, SILENT):
+        # A slow login looks like a wrong password, or like silence. The agent tries a busy BMC again too.
+        if patience != _AGAIN and cause(error.err) in (PASSWORD, SILENT, BUSY):
             return _login(account, _AGAIN)
         raise LoginFailed(error, account) from None
 

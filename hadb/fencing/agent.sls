@@ -2,6 +2,7 @@
 # Scope: node. Safe to re-run at any time; the next fencing uses a new one.
 {% from "hadb/release.jinja" import release with context %}
 include:
+  - hadb.fencing.redfish
   - hadb.pacemaker.agents
 
 {% for name, what in (("fence_hadb", ""), ("fence_hadb_reservation", " for reservations"), ("fence_hadb_sbd", " for SBD")) %}
@@ -19,6 +20,7 @@ hadb fence agent{{ what }} is installed:
       - file: hadb common part of the agents is installed, agent
       - file: hadb common part of the agents is installed, fence
       - file: hadb common part of the agents is installed, reservation
+      - file: hadb Redfish client is installed
 {% endfor %}
 
 hadb registry that makes ipmitool quick is installed:

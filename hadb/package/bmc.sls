@@ -1,7 +1,15 @@
 # What the preflight needs on a blank node, to ask the other node's BMC and its other fence devices. Scope: node. Starts nothing.
 {% from "hadb/map.jinja" import hadb with context %}
 {% set others = hadb.nodes.values() | selectattr("fencing", "defined") | list %}
+{% set over_redfish = hadb.fencing.agent == "fence_redfish" or hadb.fencing.get("protocol") == "redfish" %}
+{% set wanted = hadb.packages.base + (hadb.packages.fencing if others else []) %}
+{% if over_redfish %}
+{% set wanted = wanted + hadb.packages.fencing_curl %}
+include:
+  - hadb.fencing.redfish
+{% endif %}
+
 hadb can ask BMCs:
   pkg.installed:
-    - pkgs: {{ (hadb.packages.base + (hadb.packages.fencing if others else [])) | json }}
+    - pkgs: {{ wanted | json }}
     - install_recommends: False

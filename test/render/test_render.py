@@ -154,7 +154,7 @@ def test_every_agent_is_installed_where_pacemaker_looks(minion):
     assert len(expected) == 4
     for path in ROOT.glob("hadb/files/agents/*.sh"):
         expected[f"/usr/lib/hadb/{VERSION}/{path.name}"] = (f"hadb/files/agents/{path.name}", "0644", "root")
-    for name in ("certificate", "reservation-watch"):
+    for name in ("certificate", "redfish", "reservation-watch"):
         expected[f"/usr/lib/hadb/{name}"] = (f"hadb/files/{name}", "0755", "root")
     expected["/usr/sbin/fence_hadb_reservation"] = ("hadb/files/fence_hadb_reservation", "0755", "root")
     expected["/usr/sbin/fence_hadb"] = ("hadb/files/fence_hadb", "0755", "root")
@@ -168,6 +168,19 @@ def test_the_node_states_install_the_agents(minion):
         f"/usr/lib/hadb/{VERSION}/agent.sh",
         "/usr/sbin/fence_hadb",
     } <= states
+
+
+@pytest.mark.parametrize("fencing", [{"protocol": "redfish"}, {"agent": "fence_redfish"}, {}])
+def test_the_preflight_gets_the_redfish_client_where_it_needs_it(minion, fencing):
+    pillar = load("test/lab/pillar.sls")
+    pillar["hadb"].setdefault("fencing", {}).update(fencing)
+    for node in pillar["hadb"]["nodes"].values() if fencing else ():
+        node["bmc"]["system"] = "/redfish/v1/Systems/1"
+    states = minion(pillar).cmd("state.show_low_sls", "hadb.package.bmc")
+    installed = {name for one in states for name in one.get("pkgs", [one["name"]])}
+    assert installed & {"curl", "/usr/lib/hadb/redfish"} == (
+        {"curl", "/usr/lib/hadb/redfish"} if fencing else set()
+    )
 
 
 def test_everything_that_is_installed_is_taken_away_again(minion):

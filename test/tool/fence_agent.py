@@ -39,7 +39,7 @@ class Agent:
         for name in ("bin", "run", "passwords"):
             (self.home / name).mkdir(mode=0o700)
         (self.home / "passwords" / ADDRESS).write_text(f"{PASSWORD}\n")
-        for name in ("fence_hadb", "ipmitool"):
+        for name in ("fence_hadb", "ipmitool", "redfish"):
             shutil.copy(ROOT / "hadb/files" / name, self.home / name)
             (self.home / name).chmod(0o755)
         self.program("sleep", _SLEEP)
@@ -93,6 +93,7 @@ class Agent:
             "PATH": f"{self.bin}:/usr/sbin:/usr/bin:/bin",
             "HADB_BMC_DIRECTORY": str(self.home / "passwords"),
             "HADB_LIB": str(ROOT / "hadb/files/agents"),
+            "HADB_REDFISH": str(self.home / "redfish"),
             "HADB_CODE": str(self.home),
             "HADB_FENCED": str(self.home / "memory"),
         }

@@ -1,40 +1,42 @@
-"""What a BMC says over Redfish about its machine: power, identity and the account's role. The fence agent switches; this only asks, before and beside it."""
+"""Ask a BMC over Redfish, through the fence agent's own client (``hadb/files/redfish``).
+
+An ``account`` is as for a login over IPMI, with ``system``, the machine's path in the BMC.
+"""
 
 from __future__ import annotations
 
-import base64
 import json
-import ssl
-import urllib.error
-import urllib.request
+import shutil
+import time
 from collections.abc import Mapping
-from http import HTTPStatus
 from typing import Any
 
-from hadb_core.errors import CommandFailed, Unreadable
-from hadb_core.fencing.ipmi_refusal import PASSWORD, SILENT, SYSTEM, LoginFailed
+from hadb_core.errors import CommandFailed, NotStarted
+from hadb_core.fencing import redfish_rights
+from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, PASSWORD, SILENT, SYSTEM, LoginFailed
+from hadb_core.process import directly, run
 
-_SECONDS = 10
-_CAUSES = {401: PASSWORD, 403: PASSWORD, 404: SYSTEM}
+CLIENT = "/usr/lib/hadb/redfish"
+# By the client's exit code.
+_CAUSES = {3: SILENT, 4: PASSWORD, 5: FORBIDDEN, 6: SYSTEM, 7: SILENT}
+# A slow BMC with sixteen accounts would take minutes to show them all.
+_SEARCH_SECONDS = 60
 
 
-class _Moved(urllib.request.HTTPRedirectHandler):
-    """Follows a 308 as well, which is how an iLO answers a path without its last slash; Python does so since 3.11."""
-
-    def http_error_308(self, req: urllib.request.Request, fp: Any, code: int, msg: str, headers: Any) -> Any:
-        return self.http_error_302(req, fp, HTTPStatus.TEMPORARY_REDIRECT, msg, headers)
+def is_installed() -> bool:
+    """Return whether this node has the client and curl."""
+    return bool(shutil.which(CLIENT) and shutil.which("curl"))
 
 
 def power(account: Mapping[str, str]) -> str:
-    """Return ``on`` or ``off``. Raises :class:`~hadb_core.fencing.ipmi_refusal.LoginFailed` as ipmitool's answers do.
-
-    account
-        As for a login over IPMI, and ``system``, the machine's path in the BMC.
-    """
-    state = str(_get(account, account["system"]).get("PowerState"))
-    if state not in ("On", "Off", "PoweringOn", "PoweringOff"):
-        raise Unreadable(f"Redfish of {account['address']}", "it does not report PowerState", state)
-    return "off" if state == "Off" else "on"
+    """Return ``on`` or ``off``, or raise :class:`~hadb_core.fencing.ipmi_refusal.LoginFailed`."""
+    try:
+        return _ask(account, "power", account["system"])
+    except LoginFailed as error:
+        # The agent gives a slow or busy BMC a second try too. A wrong password twice could lock the account.
+        if error.cause not in (SILENT, ERROR):
+            raise
+    return _ask(account, "power", account["system"], "--patient")
 
 
 def guid(account: Mapping[str, str]) -> str:
@@ -43,55 +45,41 @@ def guid(account: Mapping[str, str]) -> str:
     return told if len(told) == 32 else "0" * 32
 
 
-def lesser_role(account: Mapping[str, str]) -> str:
-    """Return the account's role where that may not switch the power; ``""`` where it may, or the BMC does not tell.
+def objection(account: Mapping[str, str]) -> redfish_rights.Objection | None:
+    """Return why the BMC would refuse to cut the power; None where it would not, or does not say so."""
+    deadline = time.monotonic() + _SEARCH_SECONDS
 
-    An account that may only read can read its own entry (DSP0266, "Privilege model").
-    """
-    for member in _optional(account, "/redfish/v1/AccountService/Accounts").get("Members", ()):
-        entry = _optional(account, member.get("@odata.id", ""))
-        if entry.get("UserName") == account["username"]:
-            role = _optional(account, entry.get("Links", {}).get("Role", {}).get("@odata.id", ""))
-            name, privileges = str(entry.get("RoleId")), role.get("AssignedPrivileges")
-            # A vendor's own privilege may allow it too.
-            lacks = (
-                privileges is not None
-                and "ConfigureComponents" not in privileges
-                and not role.get("OemPrivileges")
-            )
-            return name if lacks or name == "ReadOnly" else ""
-    return ""
+    def read(path: str) -> dict[str, Any]:
+        nonlocal deadline
+        if not path.startswith("/") or time.monotonic() >= deadline:
+            return {}
+        try:
+            return _get(account, path)
+        except LoginFailed as error:
+            # A BMC may count each 401 as a failed login, and then lock the fence agent out.
+            if error.cause == PASSWORD:
+                deadline = 0
+            return {}
 
-
-def _optional(account: Mapping[str, str], path: str) -> dict[str, Any]:
-    try:
-        return _get(account, path) if path.startswith("/redfish/") else {}
-    except LoginFailed:
-        return {}
+    return redfish_rights.objection(read, account)
 
 
 def _get(account: Mapping[str, str], path: str) -> dict[str, Any]:
-    host = f"[{account['address']}]" if ":" in account["address"] else account["address"]
-    url = f"https://{host}{path}"
-    login = base64.b64encode(f"{account['username']}:{account['password']}".encode()).decode("ascii")
-    request = urllib.request.Request(
-        url, headers={"Accept": "application/json", "Authorization": f"Basic {login}"}
-    )
-    # BMCs sign their certificates themselves. Nothing may lead around the network that fencing takes, as a proxy would.
-    trusting = ssl.create_default_context()
-    trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
-    client = urllib.request.build_opener(
-        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trusting), _Moved
-    )
+    """Return a resource; an empty one where the answer is not a JSON object."""
     try:
-        with client.open(request, timeout=_SECONDS) as answer:
-            found = json.load(answer)
-    except urllib.error.HTTPError as error:
-        raise _failed(url, account, str(error), _CAUSES.get(error.code, SILENT)) from None
-    except (OSError, ValueError) as error:
-        raise _failed(url, account, str(error), SILENT) from None
+        found = json.loads(_ask(account, "get", path))
+    except json.JSONDecodeError:
+        return {}
     return found if isinstance(found, dict) else {}
 
 
-def _failed(url: str, account: Mapping[str, str], said: str, cause: str) -> LoginFailed:
-    return LoginFailed(CommandFailed(["GET", url], 1, err=said), account, cause)
+def _ask(account: Mapping[str, str], verb: str, path: str, *options: str) -> str:
+    argv = [CLIENT, *options, account["address"], account["username"], verb, path]
+    if not is_installed():
+        raise NotStarted(argv, "it or curl is not installed; apply hadb.package.bmc on this node")
+    try:
+        # Not Salt's cmd.run_all, which turns a backslash and an n in a password into a new line.
+        return run(directly, argv, stdin=f"{account['password']}\n").out
+    except CommandFailed as error:
+        said = (error.out or error.err).strip()
+        raise LoginFailed(error, account, _CAUSES.get(error.code, ERROR), said) from None

@@ -17,6 +17,10 @@ PASSWORD, ACCOUNT, CIPHER, PRIVILEGE, BUSY, SILENT = (
 )
 SYSTEM = "system"
 """Over Redfish: the BMC has no machine under the path that the pillar names."""
+FORBIDDEN = "forbidden"
+"""Over Redfish: the BMC does not let the account read the machine, as when its password must be changed."""
+ERROR = "error"
+"""Over Redfish: the BMC answers with any other error, or without the power state."""
 
 # ipmitool -v: src/plugins/lanplus/lanplus.c, with the status codes of IPMI 2.0, table 13-15. The first match counts.
 _SAID = (
@@ -46,14 +50,20 @@ class LoginFailed(CommandFailed):
 
     cause
         One of the words above, by default from ipmitool's answer; what ipmitool says of anything else is :data:`SILENT`.
+    said
+        The BMC's own message, which becomes part of the reason.
     reason, remedy
         What is wrong, and what a human can do about it.
     """
 
-    def __init__(self, failed: CommandFailed, account: Mapping[str, str], why: str = "") -> None:
+    def __init__(
+        self, failed: CommandFailed, account: Mapping[str, str], why: str = "", said: str = ""
+    ) -> None:
         super().__init__(failed.argv, failed.code, failed.out, failed.err)
         self.cause = why or cause(failed.err)
         self.reason, self.remedy = explain(self.cause, account)
+        if said:
+            self.reason += f" ({said})"
         HadbError.__init__(
             self, f"BMC {account['address']} of {account['node']}: {self.reason}. What to do: {self.remedy}"
         )
@@ -99,6 +109,15 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
         SYSTEM: (
             f"the BMC has no machine at {account.get('system')}",
             f"correct `{path}:system`: `curl -kL -u {account['username']} https://{account.get('address')}/redfish/v1/Systems` names it",
+        ),
+        FORBIDDEN: (
+            f"the BMC denies the account '{account['username']}' access",
+            "log in to the BMC's web interface with it. If that demands a new password, set one and write it to "
+            f"`{path}:password`; otherwise give the account the role Operator and access to Redfish",
+        ),
+        ERROR: (
+            "the BMC does not report the power state",
+            f"check `{path}:system`; if that is right and the error persists, restart the BMC",
         ),
         SILENT: (
             "the BMC does not answer",

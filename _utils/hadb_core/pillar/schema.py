@@ -432,7 +432,7 @@ _PACKAGES = {
     "cluster": "Pacemaker and Corosync",
     "fencing": "fence_ipmilan",
     "fencing_redfish": "fence_redfish",
-    "fencing_curl": "fence_hadb over Redfish",
+    "fencing_curl": "BMCs that are asked over Redfish",
     "database_mariadb": "MariaDB",
     "database_mysql": "MySQL",
     "bond": "a heartbeat bond",
