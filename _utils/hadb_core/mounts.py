@@ -32,10 +32,15 @@ def parse(text: str) -> list[Mount]:
         of_mount, _, of_filesystem = (part.split(" ") for part in line.partition(" - "))
         if len(of_mount) < 6 or len(of_filesystem) < 3:
             raise Unreadable(FILE, "a line has too few fields", line)
-        point = _OCTAL.sub(lambda match: chr(int(match[1], 8)), of_mount[4])
+        point = unescaped(of_mount[4])
         options = (*of_mount[5].split(","), *of_filesystem[2].split(","))
         found.append(Mount(of_mount[2], point, of_filesystem[0], of_filesystem[1], options))
     return found
+
+
+def unescaped(path: str) -> str:
+    """Return a path from one of the kernel's tables, where blanks and backslashes are octal escapes."""
+    return _OCTAL.sub(lambda match: chr(int(match[1], 8)), path)
 
 
 def at(table: Iterable[Mount], point: str) -> Mount | None:
