@@ -96,6 +96,21 @@ class Space:
         self._holder.wait()
 
 
+class ProcessSpace(Space):
+    """A mount and a pid namespace: an agent in it can signal only what the test has started, and all ends with it."""
+
+    def __init__(self) -> None:
+        unshare = ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child"]
+        # The shell reaps orphans, as init does.
+        init = ["sh", "-c", "echo; while :; do sleep 1000; done"]
+        self._holder = subprocess.Popen([*unshare, *init], stdout=subprocess.PIPE)
+        assert self._holder.stdout
+        with self._holder.stdout as ready:
+            assert ready.readline()
+        own = f"/proc/{self._holder.pid}/ns"
+        self.enter = ["nsenter", f"--mount={own}/mnt", f"--pid={own}/pid_for_children"]
+
+
 def environment(
     agent: str, parameters: Mapping[str, str], depth: int = 0, interval: int = 5000, timeout: int = 60000
 ) -> dict[str, str]:

@@ -16,10 +16,8 @@ from agent_chroot import (
     NOT_RUNNING,
     SUCCESS,
     Agents,
-    Space,
-    alive,
+    ProcessSpace,
     environment,
-    kill,
     loop_device,
     wait_until,
 )
@@ -33,8 +31,9 @@ class Mounted(Agents):
     def __init__(self, directory: Path) -> None:
         self.device = loop_device(directory / "image", 2**24)
         subprocess.run(["mkfs.ext4", "-q", self.device], check=True)
-        super().__init__("trixie", directory, Space("--mount"))
+        super().__init__("trixie", directory, ProcessSpace())
         self.environment["HADB_LIB"] = str(AGENTS)
+        self.environment["HADB_CODE"] = str(AGENTS.parents[2] / "_utils")
         self.mount_point = directory / "dbmnt"
         self.parameters = {"device": self.device, "directory": str(self.mount_point), "fstype": "ext4"}
 
@@ -60,6 +59,23 @@ class Mounted(Agents):
         """Begin a command in the namespace."""
         assert self.space
         return subprocess.Popen([*self.space.enter, *argv], stdin=subprocess.DEVNULL)
+
+    def sleeper(self, script: str) -> subprocess.Popen[bytes]:
+        """Begin a shell script, and return once it runs `$SLEEP`. `$M` is the mount point, `$D` its parent."""
+        ready = self.directory / "ready"
+        ready.unlink(missing_ok=True)
+        sleep = self.directory / "sleep"
+        sleep.write_text(f"#!/bin/sh\n: >{ready}\nexec sleep 1000\n")
+        sleep.chmod(0o755)
+        variables = [f"M={self.mount_point}", f"D={self.directory}", f"SLEEP={sleep}"]
+        process = self.inside("env", *variables, "sh", "-ec", script)
+        wait_until(lambda: ready.exists() or process.poll() is not None, 30)
+        assert ready.exists()
+        return process
+
+    def is_free(self) -> bool:
+        """Return whether the kernel has closed the filesystem."""
+        return not Path("/sys/fs/ext4", Path(self.device).name).exists()
 
 
 @pytest.fixture
@@ -139,8 +155,6 @@ def test_a_stop_without_a_device_touches_no_other_filesystem(mounted: Mounted) -
     assert mounted.does("monitor") == NOT_RUNNING
     assert str(other) in mounted.run(["cat", "/proc/mounts"]).stdout
     assert user.poll() is None
-    kill(user.pid, signal.SIGKILL)
-    user.wait()
 
 
 def test_on_its_own_directory_a_device_that_the_kernel_lost_is_the_volume(mounted: Mounted) -> None:
@@ -166,22 +180,19 @@ def test_a_write_that_fails_or_never_ends_is_seen(mounted: Mounted) -> None:
     mounted.fake("dd", f"#!/bin/sh\necho $$ >{mounted.directory}/dd\nexec sleep 1000\n")
     hung = mounted.act("filesystem", "monitor", mounted.parameters, depth=20, timeout=2000)
     assert hung.returncode == GENERIC and "takes longer than 1 s" in hung.stderr
-    wait_until(lambda: not alive(int(mounted.said("dd"))))
+    wait_until(lambda: mounted.run(["test", "-e", f"/proc/{int(mounted.said('dd'))}/exe"]).returncode)
 
 
 @pytest.mark.parametrize("trap", ["", "trap '' TERM; "])
 def test_processes_in_the_filesystem_do_not_hold_up_its_stop(mounted: Mounted, trap: str) -> None:
     assert mounted.does("start") == SUCCESS
-    command = f"{trap}cd {mounted.mount_point}; exec sleep 1000"
-    held_open = f"{trap}exec 7>{mounted.mount_point}/open; exec sleep 1000"
-    users = [mounted.inside("sh", "-c", script) for script in (command, held_open)]
-    wait_until(lambda: all(Path(f"/proc/{user.pid}/comm").read_text() == "sleep\n" for user in users))
+    command = f"{trap}cd $M; exec $SLEEP"
+    held_open = f"{trap}exec 7>$M/open; exec $SLEEP"
+    users = [mounted.sleeper(script) for script in (command, held_open)]
     bystander = mounted.inside("sleep", "1000")
     assert mounted.does("stop") == SUCCESS
     assert [user.wait() for user in users] == [-(signal.SIGKILL if trap else signal.SIGTERM)] * 2
     assert bystander.poll() is None
-    kill(bystander.pid, signal.SIGKILL)
-    bystander.wait()
 
 
 def test_what_the_kernel_holds_is_never_unmounted_lazily(mounted: Mounted) -> None:
@@ -232,3 +243,147 @@ def test_a_plant_under_the_monitors_file_name_is_neither_written_to_nor_a_failur
     assert mounted.does("monitor", depth=20) == SUCCESS
     assert [path.read_text() for path in outside.parent.glob("of-root*")] == ["precious"]
     assert mounted.does("stop") == SUCCESS
+
+
+def python(code: str) -> str:
+    """Return a script that runs this code, and then sleeps in the same process."""
+    modules = "import ctypes, os, socket, threading, time; libc = ctypes.CDLL(None); M = os.environ['M']"
+    sleep = "open(os.environ['D'] + '/ready', 'w').close(); time.sleep(1000)"
+    return f'exec /usr/bin/python3 -c "{modules}\n{code}\n{sleep}"'
+
+
+# A mount namespace can only be pinned from an older one. Kernels number them by CPU, so both are made on one.
+PINNED = """taskset -pc 0 $$ >/dev/null; exec unshare -m sh -ec '
+touch $D/pin; unshare --mount=$D/pin true; {}; exec $SLEEP'"""
+COPIES = {
+    "private": "exec unshare -m $SLEEP",
+    "container": """mkdir $M/sub $D/root; exec unshare -mpf sh -ec '
+        mount --rbind / $D/root; mount -t tmpfs none $D/root/mnt; mkdir "$D/root/mnt/a b"
+        mount --bind $M/sub "$D/root/mnt/a b"; cd $D/root; pivot_root . root; mount -t proc proc /proc
+        umount -l /root; mount --bind /dev/null /usr/bin/umount; exec $SLEEP'""",
+    "chrooted": "mkdir $D/root; exec unshare -m sh -ec 'mount --bind / $D/root; "
+    "mount --bind $D $D/root$D; exec chroot $D/root $SLEEP'",
+    "thread": python(
+        "made = threading.Event()\n"
+        "def own(): libc.unshare(0x20000); made.set(); time.sleep(1000)\n"
+        "threading.Thread(target=own).start(); made.wait()"
+    ),
+    "pinned by a mount": PINNED.format(":"),
+    "pinned by a descriptor": PINNED.format("exec 7<$D/pin; umount -l $D/pin"),
+    "locked": "exec unshare -Urm $SLEEP",
+    "covered": "exec unshare -m sh -ec 'mount -t tmpfs none $M; exec $SLEEP'",
+    "covered often": "exec unshare -m sh -ec 'for n in 1 2 3 4 5 6; do mount -t tmpfs $n $M; done; exec $SLEEP'",
+    # A FUSE mount whose server never answers stands for a dead NFS server.
+    "dead submount": python(
+        "os.mkdir(M + '/sub'); fuse = os.open('/dev/fuse', os.O_RDWR)\n"
+        "options = b'fd=%d,rootmode=40000,user_id=0,group_id=0' % fuse\n"
+        "assert not libc.mount(b'dead', M.encode() + b'/sub', b'fuse', 0, options); os.open(M + '/sub', os.O_PATH)"
+    ),
+    "submount": "mkdir $M/sub; mount -t tmpfs none $M/sub; cd $M/sub; exec $SLEEP",
+}
+USERS = {
+    "of a copy": "mkdir $D/b; exec unshare -m sh -ec 'mount --bind $M $D/b; cd $D/b; exec $SLEEP'",
+    "after a lazy unmount": "exec 7>$M/open; umount -l $M; exec $SLEEP",
+    "of a mapping": python(
+        "file = os.open(M + '/f', os.O_RDWR | os.O_CREAT); libc.mmap(None, 4096, 1, 1, file, 0); os.close(file)"
+    ),
+    "of a socket": python("bound = socket.socket(socket.AF_UNIX); bound.bind(M + '/socket')"),
+    "of a locked bind": "mkdir $D/b; exec unshare -m sh -ec 'mount --bind $M $D/b; exec unshare -Urm $SLEEP'",
+}
+
+
+@pytest.mark.parametrize("copy", COPIES)
+def test_a_copy_or_submount_is_removed_and_its_process_survives(mounted: Mounted, copy: str) -> None:
+    mounted.mount_point.mkdir(mode=0o710)
+    assert mounted.does("start") == SUCCESS
+    process = mounted.sleeper(COPIES[copy])
+    mounted.run(["umount", str(mounted.mount_point)])
+    assert not mounted.is_free(), "an unmount alone is not enough"
+    assert mounted.does("stop", timeout=20000) == SUCCESS
+    assert mounted.is_free() and process.poll() is None
+    assert mounted.mount_point.stat().st_mode & 0o777 == 0o710
+
+
+@pytest.mark.parametrize("user", USERS)
+def test_a_user_that_no_unmount_removes_is_ended(mounted: Mounted, user: str) -> None:
+    assert mounted.does("start") == SUCCESS
+    process, bystander = mounted.sleeper(USERS[user]), mounted.sleeper("exec unshare -m $SLEEP")
+    assert mounted.does("stop", timeout=20000) == SUCCESS
+    assert mounted.is_free() and process.wait(30) == -signal.SIGTERM and bystander.poll() is None
+
+
+def test_a_locked_copy_outlives_a_user_that_has_to_be_killed(mounted: Mounted) -> None:
+    assert mounted.does("start") == SUCCESS
+    locked, user = mounted.sleeper(COPIES["locked"]), mounted.sleeper("trap '' TERM; cd $M; exec $SLEEP")
+    assert mounted.does("stop") == SUCCESS
+    assert (mounted.is_free(), user.wait(30), locked.poll()) == (True, -signal.SIGKILL, None)
+
+
+def test_an_ordinary_stop_starts_no_interpreter(mounted: Mounted) -> None:
+    mounted.fake("python3", f"#!/bin/sh\necho started >{mounted.directory}/python\nexit 1\n")
+    assert mounted.does("start") == mounted.does("stop") == SUCCESS
+    assert mounted.said("python") == ""
+    assert mounted.does("start") == SUCCESS
+    mounted.sleeper(COPIES["private"])
+    assert (mounted.does("stop"), mounted.said("python")) == (GENERIC, "started\n")
+
+
+def test_the_original_of_a_shared_bind_below_the_volume_stays_mounted(mounted: Mounted) -> None:
+    assert mounted.does("start") == SUCCESS
+    mounted.sleeper("""mkdir $D/outer $M/bound; mount -t tmpfs --make-shared none $D/outer
+        mkdir $D/outer/inner; mount -t tmpfs none $D/outer/inner; mount --rbind $D/outer $M/bound; exec $SLEEP""")
+    assert mounted.does("stop") == SUCCESS
+    assert mounted.is_free() and "/outer/inner " in mounted.run(["cat", "/proc/mounts"]).stdout
+
+
+def test_another_namespaces_own_mount_on_the_directory_stays(mounted: Mounted) -> None:
+    mounted.mount_point.mkdir()
+    mounted.sleeper(
+        "exec unshare -m sh -ec 'mount -t tmpfs theirs $M; echo $$ >$D/other; exec $SLEEP'",
+    )
+    assert mounted.does("start") == SUCCESS
+    mounted.sleeper(COPIES["locked"])
+    assert mounted.does("stop") == SUCCESS
+    assert "theirs " in mounted.run(["cat", f"/proc/{int(mounted.said('other'))}/mounts"]).stdout
+
+
+def test_a_daemon_of_the_cluster_is_named_and_not_ended(mounted: Mounted) -> None:
+    assert mounted.does("start") == SUCCESS
+    daemon = mounted.sleeper(python("libc.prctl(15, b'corosync'); os.chdir(M)"))
+    stop = mounted.act("filesystem", "stop", mounted.parameters, timeout=6000)
+    assert stop.returncode == GENERIC and "(corosync)" in stop.stderr and daemon.poll() is None
+
+
+def test_a_stop_fails_while_the_kernel_holds_a_filesystem_without_a_mount(mounted: Mounted) -> None:
+    assert mounted.does("start") == SUCCESS
+    inner = mounted.mount_point / "inner"
+    mounted.run(["truncate", "--size=1M", str(inner)])
+    loop = mounted.run(["losetup", "--find", "--show", str(inner)]).stdout.strip()
+    try:
+        mounted.run(["umount", "--lazy", str(mounted.mount_point)])
+        stop = mounted.act("filesystem", "stop", mounted.parameters, timeout=6000)
+        assert stop.returncode == GENERIC and "held by the kernel" in stop.stderr
+    finally:
+        mounted.run(["losetup", "--detach", loop])
+
+
+@pytest.mark.parametrize(("name", "is_ours"), [("db--vg-backup", True), ("db--vg--2-backup", False)])
+@pytest.mark.parametrize("use", ["mount $V $M; cd $M", "exec 7<$V"], ids=["mounted", "read"])
+def test_the_lvm_agent_frees_each_volume_of_its_group_and_no_other(
+    mounted: Mounted, use: str, name: str, is_ours: bool
+) -> None:
+    """The loop device stands for a snapshot, which the stand-in for vgchange closes once its user has ended."""
+    here = mounted.directory
+    for folder in ("block/dm-3/dm", "mapper", "dbmnt"):
+        (here / folder).mkdir(parents=True)
+    (here / "block/dm-3/dm/name").write_text("db--vg-backup\n")
+    (here / "block/dm-3/dm/uuid").write_text("LVM-0\n")
+    (here / "mapper" / name).symlink_to(mounted.device)
+    mounted.environment |= {"HADB_SYS_BLOCK": f"{here}/block", "HADB_DEV": str(here)}
+    mounted.fake("vgchange", f"#!/bin/sh\n[ -e /proc/$(cat {here}/user)/exe ] || rm -r {here}/block/dm-3\n")
+    user = mounted.sleeper(f"V={mounted.device}; {use}; echo $$ >$D/user; exec $SLEEP")
+    stop = mounted.act("lvm", "stop", {"vgname": "db-vg", "lvname": "db-vol"}, timeout=8000)
+    if is_ours:
+        assert (stop.returncode, user.wait(30), mounted.is_free()) == (SUCCESS, -signal.SIGTERM, True)
+    else:
+        assert (stop.returncode, user.poll()) == (GENERIC, None)

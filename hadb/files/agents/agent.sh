@@ -235,30 +235,21 @@ doubled() {
     done
 }
 
-# How long processes have to clean up after themselves, before they are killed.
-TERM_HUNDREDTHS=200
-
-# free MOUNT-POINT: unmounts what is in use, until the action's time is up: TERM once, then KILL as often as it takes.
-free() {
-    signal_users TERM "$1"
-    clock
-    term_end=$((now + TERM_HUNDREDTHS))
-    until umount "$1" 2>/dev/null; do
-        time_left
-        [ "$left" -gt 100 ] || fail "$OCF_ERR_GENERIC" "$1 is still in use and cannot be unmounted"
-        [ "$now" -lt "$term_end" ] || signal_users KILL "$1"
-        sleep 0.1
-    done
-}
-
-# signal_users SIGNAL PATH: to every process that uses a file at or below a path.
-signal_users() {
-    for user in $(find /proc/[0-9]*/cwd /proc/[0-9]*/root /proc/[0-9]*/exe /proc/[0-9]*/fd -maxdepth 1 -type l \
-        \( -lname "$2" -o -lname "$2/*" \) 2>/dev/null; grep -ls " $2/" /proc/[0-9]*/maps); do
-        user=${user#/proc/}
-        user=${user%%/*}
-        [ "$user" -gt 1 ] && [ "$user" != $$ ] && kill -s "$1" "$user" 2>/dev/null && log warning "$1 to process $user, which uses $2"
-    done
+# evict DIRECTORY DEVICE...: frees devices that are still in use, see hadb_core/effects/eviction.py. DIRECTORY is their mount point,
+# or empty. False if one is still held shortly before the action's time is up; $evict_said then names the holder.
+evict() {
+    time_left
+    evict_for=$((left > 300 ? left / 100 - 2 : 1))
+    evict_said=$({ cd "$port_code" && exec timeout --foreground -s KILL $((evict_for + 1)) \
+        python3 -ES -m hadb_core.effects.eviction "$evict_for" "$@"; } 2>&1 </dev/null)
+    evict_status=$?
+    while read -r evict_line; do
+        [ -z "$evict_line" ] || log warning "$evict_line"
+        evict_said=${evict_line:-the search for its holders did not end}
+    done <<END
+$evict_said
+END
+    return "$evict_status"
 }
 
 # meta_begin SHORT LONG; then meta_parameter NAME REQUIRED TYPE DEFAULT TEXT for each; then meta_end and the actions,

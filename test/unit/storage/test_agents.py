@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -16,43 +15,28 @@ from support import ROOT
 AGENTS = ROOT / "hadb/files/agents"
 GENERIC = 1
 NOT_RUNNING = 7
-# vgchange closes what nobody has open: neither a mount nor a process, which end in the file `busy`.
-VGCHANGE = """#!/bin/sh
-read -r mount_left <{here}/mounts
-[ "$mount_left" ] && echo "  Logical volume db-vg/backup contains a filesystem in use." >&2 && exit 5
-readlink "/proc/$(cat {here}/reader)/exe" >{here}/lives && exit 5
-rm -rf {here}/block/dm-3
-"""
-# umount fails while the process that reads from the snapshot lives.
-UMOUNT = """#!/bin/sh
-[ "$1" = "{here}/a backup" ] || exit 32
-readlink "/proc/$(cat {here}/user)/exe" >{here}/lives && exit 32
-: >{here}/mounts
-"""
 
 
 class Node:
     """A node with the snapshot db-vg/backup active; ``run`` is one action of an agent."""
 
     def __init__(self, here: Path) -> None:
-        self.here, self.started = here, []
+        self.here = here
         for folder in ("bin", "state", "block/dm-3/dm", "dev/mapper", "a backup"):
             (here / folder).mkdir(parents=True)
-        for name, text in {"vgchange": VGCHANGE, "umount": UMOUNT, "logger": "#!/bin/sh\n"}.items():
-            (here / "bin" / name).write_text(text.format(here=here))
-            (here / "bin" / name).chmod(0o755)
+        self.program("vgchange", "")
+        self.program("logger", "")
         (here / "lvmlocal.conf").write_text('\tsystem_id_source = "uname"\n')
         (here / "block/dm-3/dm/name").write_text("db--vg-backup\n")
         (here / "block/dm-3/dm/uuid").write_text("LVM-0\n")
-        for file in ("mounts", "reader", "user", "dev/mapper/db--vg-backup", "dev/mapper/db--vg--2-other"):
-            (here / file).write_text("")
+        (here / "mounts").write_text("")
 
     def run(self, agent: str, action: str, **parameters: str) -> subprocess.CompletedProcess[str]:
         given = {f"OCF_RESKEY_{name}": value for name, value in parameters.items()}
         environment = {
             "PATH": f"{self.here}/bin:{os.environ['PATH']}", "HADB_LIB": str(AGENTS), "HADB_SYS_BLOCK": f"{self.here}/block",
             "HADB_AGENT_STATE": f"{self.here}/state", "HADB_MOUNTS": f"{self.here}/mounts", "HADB_DEV": f"{self.here}/dev",
-            "HADB_RESERVATION_WATCH": "/bin/true", "LVM_SYSTEM_DIR": str(self.here), "OCF_RESKEY_CRM_meta_timeout": "20000",
+            "HADB_CODE": str(self.here), "HADB_RESERVATION_WATCH": "/bin/true", "LVM_SYSTEM_DIR": str(self.here), "OCF_RESKEY_CRM_meta_timeout": "20000",
         }  # fmt: skip
         argv = ["sh", str(AGENTS / agent), action]
         return subprocess.run(argv, env=environment | given, capture_output=True, text=True, timeout=60)
@@ -64,47 +48,15 @@ class Node:
     def stop(self, **more: str) -> subprocess.CompletedProcess[str]:
         return self.run("lvm", "stop", vgname="db-vg", lvname="db-vol", **more)
 
-    def reads(self, file: str, whose: str) -> None:
-        """Start a process that has a file open; its number is in the file ``whose``."""
-        with (self.here / file).open("w") as opened:
-            process = subprocess.Popen(["sleep", "60"], stdout=opened, start_new_session=True)
-        self.started.append(process)
-        (self.here / whose).write_text(str(process.pid))
-
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
-    made = Node(tmp_path)
-    yield made
-    for process in made.started:
-        process.kill()
-        process.wait()
-
-
-def test_a_snapshot_that_is_mounted_for_a_backup_is_closed_with_the_group(node: Node) -> None:
-    (node.here / "mounts").write_text(f"/dev/mapper/db--vg-backup {node.here}/a\\040backup ext4 ro 0 0\n")
-    node.reads("a backup/ibdata1", "user")
-    done = node.stop()
-    assert (done.returncode, (node.here / "block/dm-3").exists()) == (0, False), done.stderr
-
-
-def test_a_process_that_reads_from_a_volume_itself_does_not_keep_the_group_open(node: Node) -> None:
-    node.reads("dev/mapper/db--vg--2-other", "user")
-    node.reads("dev/mapper/db--vg-backup", "reader")
-    done = node.stop()
-    assert (done.returncode, (node.here / "block/dm-3").exists()) == (0, False), done.stderr
-    assert node.started[0].poll() is None, "that one reads from another group"
-
-
-def test_another_groups_volume_stays_mounted(node: Node) -> None:
-    other = f"/dev/mapper/db--vg--2-data {node.here}/a\\040backup ext4 rw 0 0\n"
-    (node.here / "mounts").write_text(other)
-    done = node.stop(CRM_meta_timeout="1500")
-    assert (done.returncode, (node.here / "mounts").read_text()) == (GENERIC, other)
+def node(tmp_path: Path) -> Node:
+    return Node(tmp_path)
 
 
 def test_a_volume_that_cannot_be_closed_is_named(node: Node) -> None:
-    (node.here / "bin/vgchange").write_text("#!/bin/sh\nexit 5\n")
+    node.program("vgchange", "exit 5")
+    node.program("python3", "")
     done = node.stop(CRM_meta_timeout="1500")
     assert (done.returncode, done.stderr) == snapshot(
         (1, "ocf-exit-reason:volume db--vg-backup is still in use, so volume group db-vg cannot be closed\n")
@@ -124,6 +76,7 @@ def test_a_failure_is_logged_and_then_put_on_the_disk_while_nobody_waits(node: N
 def test_what_is_wrong_on_one_node_does_not_forbid_the_other(node: Node) -> None:
     """Pacemaker starts a resource nowhere after exit code 6."""
     node.program("mount", "")
+    node.program("umount", "")
     (node.here / "linked").symlink_to(node.here / "a backup")
     device = next(str(path) for path in Path("/dev").glob("loop*") if path.is_block_device())
     place = {"device": device, "directory": f"{node.here}/linked", "fstype": "ext4"}
