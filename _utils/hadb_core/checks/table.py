@@ -9,7 +9,7 @@ import enum
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
-from hadb_core.checks import activation, data, heartbeat, host, network, pacemaker, sbd, server, storage
+from hadb_core.checks import activation, data, heartbeat, holders, host, network, pacemaker, sbd, server, storage
 from hadb_core.checks.node import Node
 from hadb_core.findings import DOWN, ERROR, WARNING, Finding
 
@@ -76,6 +76,7 @@ CHECKS = (
     # The node could not run the database.
     Check("files-removed", ERROR, ACTIVE, 30, data.needed_files),
     Check("files-forbidden", ERROR, ACTIVE, 30, data.needed_files),
+    Check("volume-held", ERROR, ACTIVE, 30, holders.held),
     Check("network-unsteady", ERROR, PASSIVE, By.PROBES),
     Check("lun-unseen", ERROR, BOTH, 30, storage.paths),
     Check("lun-read-only", ERROR, PASSIVE, 30, storage.paths),

@@ -18,7 +18,7 @@ import pretended
 
 from documents import ROOT, document, load
 from hadb_core import mounts, notices, resources
-from hadb_core.checks import activation, data, fresh, heartbeat, network, pacemaker, sbd, server, storage
+from hadb_core.checks import activation, data, fresh, heartbeat, holders, network, pacemaker, sbd, server, storage
 from hadb_core.database import db_apparmor, db_config, db_server
 from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places, watchdog
 from hadb_core.monitor import node, peer, release, schedule, service
@@ -237,6 +237,8 @@ class Host:
         if self.is_active:
             self.write("dev/dm-2")
             self.write("block/dm-2/dev", "252:2\n")
+            self.write("block/dm-2/dm/name", "db--vg-db--vol\n")
+            self.write("block/dm-2/dm/uuid", "LVM-1\n")
             self.link("dev/db-vg/db-vol", "dev/dm-2")
             self.mount(self.home / "dbmnt", "252:2", "ext4", "/dev/mapper/db--vg-db--vol")
             self.write("dbmnt/mysql/mysql/db.frm")
@@ -255,6 +257,7 @@ class Host:
             activation: {"FILESYSTEMS": "filesystems"},
             data: {"PROC": "proc"},
             network: {"NICS": "net", "IPV6": "ipv6"},
+            holders: {"SWAPS": "swaps", "EXPORTS": "exports", "TARGETS": "targets"},
             pacemaker: {"AGENTS": "agents"},
             sbd: {"PID_FILE": "sbd.pid"},
             watchdog: {"ROOT": "."},

@@ -398,6 +398,8 @@ HARMS = (
     Harm("hidden-files", "on the local disk: ibdata1", lambda host: host.write("dbmnt/ibdata1")),
     Harm("restore-unfinished", "the restore of nova has not finished",
          lambda host: host.write("dbmnt/mysql/.hadb-unfinished", '{"nova": "/backup/nova-before-x.sql"}')),
+    Harm("volume-held", "the loop device loop0 on",
+         lambda host: host.write("block/loop0/loop/backing_file", f"{host.home}/dbmnt/image\n")),
     Harm("filesystem-type", "the volume holds xfs", lambda host: host.mount(host.home / "dbmnt", "252:2", "xfs")),
     Harm("filesystem-errors", "has recorded 3 errors", lambda host: host.write("ext4/dm-2/errors_count", "3\n")),
     Harm("root-read-only", "the root filesystem is read-only", lambda host: host.mount("/", options="ro")),
