@@ -179,7 +179,7 @@ class Pair:
         reported = [one for one in foreseen.get("findings", ()) if one["code"] in table.AGAINST_A_MOVE]
         if reasons := self._facts.get(self.active, {}).get("against_a_move") or reported:
             raise Refused(
-                f"the database would not start again after leaving {self.active}, so nothing was moved: "
+                f"the database cannot leave {self.active}, so nothing was moved: "
                 + "; ".join(one["found"] for one in reasons),
                 ", ".join(one["remedy"] for one in reasons),
             )

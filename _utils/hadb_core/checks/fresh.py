@@ -58,7 +58,7 @@ def findings(
 
 
 def against_a_move(run_all: RunAll) -> list[dict[str, Any]]:
-    """Return why the database would not start again if it left this node; nothing on a node that lacks it."""
+    """Return why a planned move from this node would fail; nothing on a node without the database."""
     settings = service_settings.read()
     if not settings or not (here := Node(**settings, run_all=run_all)).has_volume():
         return []

@@ -153,7 +153,7 @@ def _filesystem(node: Node) -> dict[str, Any]:
 
 def _space(node: Node) -> list[dict[str, Any]]:
     is_mounted = node.has_volume() and places.mounted(node.mount_point)
-    return places.space(["/", "/var", *([node.mount_point] if is_mounted else [])])
+    return places.space(["/", "/var", "/run", *([node.mount_point] if is_mounted else [])])
 
 
 def _is_volume(node: Node, dev: str) -> bool:

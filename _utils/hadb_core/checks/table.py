@@ -9,7 +9,18 @@ import enum
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
-from hadb_core.checks import activation, data, heartbeat, holders, host, network, pacemaker, sbd, server, storage
+from hadb_core.checks import (
+    activation,
+    data,
+    heartbeat,
+    holders,
+    host,
+    network,
+    pacemaker,
+    sbd,
+    server,
+    storage,
+)
 from hadb_core.checks.node import Node
 from hadb_core.findings import DOWN, ERROR, WARNING, Finding
 
@@ -194,8 +205,8 @@ DECISIVE = frozenset(
 OF_THE_DATA = frozenset({"files-removed", "files-forbidden", "filesystem-type"})
 """What the active node finds, and keeps every node from starting the database again."""
 
-AGAINST_A_MOVE = OF_THE_DATA | {"volume-full", "volume-held"}
-"""What the active node finds, and makes a planned move fail after the server has stopped."""
+AGAINST_A_MOVE = OF_THE_DATA | {"storage-stalled", "volume-full", "volume-held"}
+"""What the active node finds, and would end a planned move in an outage or a fencing."""
 
 
 def row(code: str) -> Check | None:

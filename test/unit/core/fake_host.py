@@ -18,7 +18,18 @@ import pretended
 
 from documents import ROOT, document, load
 from hadb_core import mounts, notices, resources
-from hadb_core.checks import activation, data, fresh, heartbeat, holders, network, pacemaker, sbd, server, storage
+from hadb_core.checks import (
+    activation,
+    data,
+    fresh,
+    heartbeat,
+    holders,
+    network,
+    pacemaker,
+    sbd,
+    server,
+    storage,
+)
 from hadb_core.database import db_apparmor, db_config, db_server
 from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places, watchdog
 from hadb_core.monitor import node, peer, release, schedule, service
