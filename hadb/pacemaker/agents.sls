@@ -2,6 +2,9 @@
 # cluster can then be changed over to them. Scope: node. Safe to run again at any time; the next action uses new ones.
 # Each release has a folder for the common part: an agent that is not yet replaced goes on reading its own.
 {% from "hadb/release.jinja" import release with context %}
+include:
+  - hadb.package.code
+
 {% for name in ("agent", "fence", "reservation") %}
 hadb common part of the agents is installed, {{ name }}:
   file.managed:
@@ -56,4 +59,5 @@ hadb resource agent {{ name }} is installed:
     - require:
       - file: hadb common part of the agents is installed, agent
       - file: hadb common part of the agents is installed, reservation
+      - hadb: hadb code is installed
 {% endfor %}

@@ -34,8 +34,9 @@ def rehearsal(node: Node) -> Iterator[Finding]:
     vg, cib = node.volume.partition("/")[0], files.read(resources.CIB_FILE)
     if not (cib and resources.owns_volume(cib, vg, node.mount_point)):
         return
-    if run(node.run_all, ["udevadm", "settle", f"--timeout={_TIMEOUT}"], answers=ANY_ANSWER).code:
-        found = f"udev has not finished its events within {_TIMEOUT} s, and LVM would wait for it"
+    # Not `udevadm settle`, which also waits for disks that the cluster does not need.
+    if run(node.run_all, ["udevadm", "control", "--ping", f"--timeout={_TIMEOUT}"], answers=ANY_ANSWER).code:
+        found = "udev does not answer, and LVM needs it to activate the volume"
         yield finding(_CODE, found, "`systemctl restart systemd-udevd` there")
     ours = run(node.run_all, ["lvm", "systemid"], env=lvm_report.ENV).out.partition("system ID:")[2].strip()
     if ours != node.name:

@@ -59,8 +59,12 @@ def findings(
 
 def against_a_move(run_all: RunAll) -> list[dict[str, Any]]:
     """Return why a planned move from this node would fail; nothing on a node without the database."""
-    settings = service_settings.read()
-    if not settings or not (here := Node(**settings, run_all=run_all)).has_volume():
+    try:
+        here = Node(**service_settings.read(), run_all=run_all)
+    # There are no settings, or those of 1.1: in an upgrade the modules arrive first.
+    except TypeError:
+        return []
+    if not here.has_volume():
         return []
     functions = run.by_function(row for row in table.CHECKS if row.code in table.AGAINST_A_MOVE)
     # A check that cannot tell refuses nothing: a server in trouble must still be movable.

@@ -13,7 +13,7 @@ from hadb_core.findings import Finding, finding
 
 DELETED = " (deleted)"
 """What the kernel adds to the path of an open file that has lost its name."""
-# Tables, undo logs and redo logs. The server deletes its temporary files while it has them open, and logrotate its logs.
+# Tables, undo logs and redo logs. Temporary files and rotated logs may be deleted while they are open.
 _HOLDS_DATA = re.compile(
     r"(?!#sql).*\.(ibd|ibu|M[AY][DI])|ibdata\d+|undo_?\d+|#ib_redo\d+|ib_logfile[0-9]|aria_log_control"
 )
@@ -42,7 +42,7 @@ def lost(settings: Mapping[str, str], opened: Collection[str], mount_point: str)
     redo_home = posixpath.normpath(posixpath.join(datadir, settings.get("innodb_log_group_home_dir", "")))
     needed = {posixpath.normpath(system_tablespace)}
     # MySQL since 8.0.30 has a directory of redo logs, whose names change.
-    if not any(posixpath.dirname(path) == f"{redo_home}/#innodb_redo" for path in opened):
+    if not any("/#innodb_redo/" in path for path in opened):
         needed.add(f"{redo_home}/ib_logfile0")
     deleted = {
         path.removesuffix(DELETED)
@@ -78,8 +78,8 @@ def newest_log(content: str, datadir: str) -> str:
 def of_data(paths: Collection[str]) -> Iterator[Finding]:
     """Yield that these files were removed, moved or replaced."""
     if paths:
-        found = f"the files of the running database are gone or replaced ({_named(paths)}): no node could start it again"
-        yield finding("files-removed", found, _SAVE)
+        found = f"the files of the running database are gone or replaced ({_named(paths)})"
+        yield finding("files-removed", f"{found}: no node could start it again", _SAVE)
 
 
 def of_access(paths: Collection[str], user: str) -> Iterator[Finding]:

@@ -9,7 +9,8 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-_USE_FILE, _USE_DIRECTORY, _PASS = 0o6, 0o7, 0o1
+# A directory of mode 1733 cannot be listed, and still takes temporary files.
+_USE_FILE, _USE_DIRECTORY, _PASS = 0o6, 0o3, 0o1
 
 
 def closed(paths: Collection[str], user: Mapping[str, Any]) -> list[str]:

@@ -28,8 +28,8 @@ _CRASHES = (f"fail-count-{SERVER}#monitor", f"fail-count-{SERVER}#asyncmon")
 # ocf:hadb:lvm leaves RESOURCE.delayed there when its start has lacked the LUNs.
 _AGENT_STATE = Path(AGENT_STATE)
 _DELAYED_INTERVAL = 5  # s
-# As often as Pacemaker asks a device that works: a BMC may lock an account after a few wrong passwords in a row.
 _DEVICE_INTERVAL = 60  # s
+_AFTER_A_WRONG_PASSWORD = 600  # s; a BMC may lock the account after a few of them in a row
 _OF_A_DEVICE = re.compile(r'name="(fail-count-(fence-[^#"]+)#[^"]+)" value="[^0]')
 
 
@@ -103,25 +103,28 @@ class FailCounts:
 
 def follow_fence_devices(node: Node) -> None:
     """Call :func:`release_fence_devices` for ever. A silent BMC takes its time, so this needs a thread of its own."""
+    pause = _DEVICE_INTERVAL
     while True:
-        time.sleep(_DEVICE_INTERVAL)
+        time.sleep(pause)
         with contextlib.suppress(HadbError, OSError):
-            release_fence_devices(node)
+            pause = release_fence_devices(node)
 
 
-def release_fence_devices(node: Node) -> None:
-    """Let Pacemaker start a device again that has failed here and answers, as after a switch that booted slowly.
+def release_fence_devices(node: Node) -> int:
+    """Let Pacemaker start a device again that has failed here and answers; return the seconds until the next look.
 
     A short failure-timeout would do that too, but each start that waits for a dead BMC holds up a failover.
     """
     path = f"//node_state[@uname='{node.name}']//nvpair[starts-with(@name,'fail-count-fence-')]"
-    said = run(directly, ["cibadmin", "--query", "--xpath", path], answers=ANY_ANSWER).out
-    if counts := _OF_A_DEVICE.findall(said):
-        cib = cluster.cib(directly)
-        healed = {device for device in {device for _, device in counts} if fencing.answers(node, device, cib)}
-        for name, device in counts:
-            if device in healed:
-                _clear(name, f"{device} answers again")
+    counts = _OF_A_DEVICE.findall(
+        run(directly, ["cibadmin", "--query", "--xpath", path], answers=ANY_ANSWER).out
+    )
+    devices = {device for _, device in counts}
+    faults = {device: fencing.fault(node, device, cluster.cib(directly)) for device in devices}
+    for name, device in counts:
+        if not faults[device]:
+            _clear(name, f"{device} answers again")
+    return _AFTER_A_WRONG_PASSWORD if any("password" in one for one in faults.values()) else _DEVICE_INTERVAL
 
 
 def _clear(name: str, why: str) -> None:

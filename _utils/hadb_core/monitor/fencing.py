@@ -62,25 +62,25 @@ def can_fence(node: Node) -> bool:
     levels = cib.iterfind(f"configuration/fencing-topology/*[@target='{node.other}']")
     ways = [level.get("devices", "").split(",") for level in levels]
     ways = ways or [[device] for device in headline.fences(state, node.other)]
-    return any(all(device in ready and answers(node, device, cib) for device in way) for way in ways)
+    return any(all(device in ready and not fault(node, device, cib) for device in way) for way in ways)
 
 
-def answers(node: Node, device: str, cib: ET.Element) -> bool:
-    """Return whether a fence device works from this node, without involving Pacemaker."""
+def fault(node: Node, device: str, cib: ET.Element) -> str:
+    """Return why a fence device does not work from this node, ``""`` where it does. Pacemaker is not involved."""
     primitive = cib.find(f".//primitive[@id='{device}'][@class='stonith']")
     if primitive is None:
-        return False
+        return "it is not in the CIB"
     # Its agent's monitor leaves the LUN to this check.
     if device == f"fence-{node.other}-sbd":
-        return not any((*sbd.daemon(node), *sbd.lun(node)))
+        return "; ".join(one.found for one in (*sbd.daemon(node), *sbd.lun(node)))
     # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
     options = {**parameters(primitive), "action": "monitor"}
     stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))
     try:
         run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT)
-    except CommandFailed:
-        return False
-    return True
+    except CommandFailed as error:
+        return str(error)
+    return ""
 
 
 def finish_reboot(node: Node) -> None:

@@ -177,7 +177,7 @@ class Monitor:
 
 
 if __name__ == "__main__":
-    # Before 3.11.5 all threads stand still while vfork waits for a program that is read from a disk (CPython gh-104372).
+    # Before 3.11.5 all threads stand still while vfork waits for a disk (CPython gh-104372).
     if sys.version_info < (3, 11, 5):
         vars(subprocess)["_USE_VFORK"] = False
     this_node = node.read()

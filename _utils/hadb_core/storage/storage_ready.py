@@ -123,6 +123,8 @@ def filesystem(point: str, wanted_type: str, seen: Mapping[str, Any]) -> Iterato
 
 def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
     """Yield what is wrong with one answer of :func:`hadb_core.effects.places.space`."""
+    # A takeover needs only some kilobytes there, and a full disk keeps a failover from being tried.
+    full = 100 if place["path"] == "/run" else _FULL
     for what in ("space", "inodes"):
         used = place[what]
         if used >= _HIGH:
@@ -131,9 +133,9 @@ def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
                 if place["path"] == point
                 else f"`du -xh {place['path']} | sort -h | tail` shows what uses the space"
             )
-            told = "is full" if used >= _FULL else "is filling up"
+            told = "is full" if used >= full else "is filling up"
             yield finding(
-                "disk-full" if used >= _FULL else "disk-filling",
+                "disk-full" if used >= full else "disk-filling",
                 f"{place['path']} {told}: {used} % of its {what} is in use",
                 remedy,
             )

@@ -158,7 +158,7 @@ def forbid_ptrace(stage: Stage) -> None:
 
 SCENARIOS = (
     *(
-        Scenario(f"unseen, a copy of the mount, {move}", partial(copy_the_mount, move=move), budget=45.0)
+        Scenario(f"unseen, copy of the mount, {move}", partial(copy_the_mount, move=move), budget=45.0)
         for move in _MOVES
     ),
     Scenario("unseen, the redo log is moved away", move_the_redo_log, budget=FAILOVER),
@@ -168,13 +168,11 @@ SCENARIOS = (
         budget=FAILOVER,
         pillar={"hadb:database:settings:log_bin": "binlog"},
     ),
-    Scenario("unseen, the lun of the passive is read-only", protect_the_lun, budget=FAILOVER),
-    Scenario(
-        "unseen, the passive boots before its switch", boot_before_the_switch, explained=DEVICES, eyes="san1"
-    ),
+    Scenario("unseen, read-only lun on the passive", protect_the_lun, budget=FAILOVER),
+    Scenario("unseen, boot before the switch", boot_before_the_switch, explained=DEVICES, eyes="san1"),
     *(
         Scenario(
-            f"unseen, all disks of the active lost, {dc} dc",
+            f"unseen, all disks lost, {dc} is dc",
             partial(lose_all_disks, dc=dc),
             fenced=("active",),
             budget=FAILOVER,
@@ -182,5 +180,5 @@ SCENARIOS = (
         )
         for dc in ("active", "passive")
     ),
-    Scenario("unseen, the kernel forbids pidfd_getfd", forbid_ptrace),
+    Scenario("unseen, ptrace forbidden", forbid_ptrace),
 )

@@ -19,6 +19,7 @@ from harms import (
     lose_gateway,
     outgrow,
     with_certificate,
+    with_option,
     with_sbd,
     with_slow_paths,
 )
@@ -294,7 +295,7 @@ def test_a_filter_that_hides_the_volume_group_is_named(passive):
 @pytest.mark.parametrize(
     ("word", "answer", "words"),
     [
-        ("settle", (1, ""), "udev has not finished"),
+        ("--ping", (1, ""), "udev does not answer"),
         ("lvm systemid", "  system ID: ", "system ID is '' instead of db2"),
         ("vgchange", (5, ""), "LVM would not hand db-vg over"),
     ],
@@ -304,6 +305,13 @@ def test_verify_rehearses_the_change_of_the_owner(passive, word, answer, words):
     passive.answers[word] = answer
     (one,) = passive.unfit(activation)
     assert words in one["found"] and not one["warning"]
+
+
+def test_a_closed_listing_of_tmpdir_and_a_crowded_run_keep_no_failover_from_being_tried(passive):
+    (passive.home / "scratch").mkdir(mode=0o333)
+    with_option("tmpdir = {home}/scratch")(passive)
+    passive.space.append({"path": "/run", "space": 98, "inodes": 1})
+    assert codes(passive.unfit()) == ["disk-filling"]
 
 
 def test_a_driver_that_can_be_loaded_is_loaded(passive):

@@ -68,6 +68,19 @@ def test_the_redo_logs_of_mysql_have_a_directory(active):
     assert "#ib_redo9" in against_a_move(active)[0]
 
 
+def test_a_data_directory_may_be_a_link(active):
+    active.remove("proc/812/fd/dbmnt-mysql-ib_logfile0")
+    active.open(f"{DATA}/#innodb_redo/#ib_redo9")
+    active.link("dbmnt/linked", DATA)
+    active.append("my.cnf", f"[mysqld]\ndatadir = {active.home}/dbmnt/linked\n")
+    assert against_a_move(active) == []
+
+
+def test_the_settings_of_an_earlier_release_refuse_nothing(active):
+    active.write("settings.json", '{"backups": true}')
+    assert against_a_move(active) == []
+
+
 def test_the_option_file_says_where_the_next_start_looks(active):
     active.append("my.cnf", f"[mysqld]\ninnodb_log_group_home_dir = {active.home}/dbmnt/redo/\n")
     assert "dbmnt/redo/ib_logfile0" in against_a_move(active)[0]

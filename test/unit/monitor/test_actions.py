@@ -203,3 +203,16 @@ def test_a_fence_device_is_tried_again_once_it_answers(
     cluster.failing.update(failing)
     fail_counts.release_fence_devices(node)
     assert cluster.changes == [f"attrd_updater --delete --name {name}"] * is_cleared
+
+
+@pytest.mark.parametrize(("said", "pause"), [("the BMC has a different password", 600), ("no answer", 60)])
+def test_a_wrong_password_is_not_tried_every_minute(node, monkeypatch, cluster, said, pause):
+    def answer(argv, **how):
+        if argv[0] == "fence_ipmilan":
+            return {"retcode": 1, "stderr": said}
+        found = 'name="fail-count-fence-db2#start_0" value="INFINITY"'
+        return {"retcode": 0, "stdout": found} if "--xpath" in argv else cluster(argv, **how)
+
+    for module in (fail_counts, fencing):
+        monkeypatch.setattr(module, "directly", answer)
+    assert fail_counts.release_fence_devices(node) == pause
