@@ -27,8 +27,9 @@ from harms import (
 import hadb_salt
 from documents import ROOT
 from hadb_core import notices
-from hadb_core.checks import activation, fresh, heartbeat, network, pacemaker, server, storage, table
+from hadb_core.checks import activation, fresh, heartbeat, network, pacemaker, run, server, storage, table
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
+from hadb_core.findings import finding
 from hadb_core.monitor import fencing, release, schedule
 from hadb_core.port import instance
 from support import load
@@ -208,6 +209,12 @@ def test_a_lost_gateway_keeps_the_passive_node_from_taking_over_only_where_the_a
     assert "db2 cannot take over" in passive.line()
     passive.attributes[notices.SERVICE, "db1"] = passive.attributes[notices.SERVICE, "db2"]
     assert "db2 can take over" in passive.line()
+
+
+@pytest.mark.parametrize("code", ["no-such-row", "path-lost"])
+def test_a_code_that_no_row_expects_of_a_check_is_a_bug(code):
+    rows = [row for row in table.CHECKS if row.function is server.port]
+    assert code in run.attempt(lambda _node: [finding(code, "it is wrong", "")], rows, None).error
 
 
 def test_a_bug_in_a_check_is_a_finding(passive):

@@ -6,7 +6,7 @@ import ast
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 import manual_figures
 import pytest
@@ -30,6 +30,7 @@ COMPUTED = {
     "STEP": {takeover.STEP},
     "one.get('code', STEP)": {takeover.STEP},
     "IN_FORCE": {cib_objections.IN_FORCE},
+    "_CODE": {"volume-untakeable"},
     "_UNSTARTABLE": {"server-unstartable"},
     "one.get('code', 'fencing')": {"fencing"},
     "one.get('code', 'not-ready')": {"not-ready"},
@@ -54,18 +55,23 @@ def values(code: ast.expr) -> set[str]:
     return COMPUTED[ast.unparse(code)]
 
 
-def codes() -> Iterator[str]:
+def codes(makers: Mapping[str, int]) -> Iterator[str]:
     for path in ROOT.glob("_*/**/*.py"):
         for call in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(call, ast.Call) and call.args:
-                position = {"finding": 0, "Finding": 1}.get(ast.unparse(call.func).rpartition(".")[2])
+                position = makers.get(ast.unparse(call.func).rpartition(".")[2])
                 if position is not None:
                     yield from values(call.args[position])
 
 
 def test_the_runbook_has_an_entry_for_every_code_and_for_no_other() -> None:
     entries = re.findall(r"(?m)^### (.+)\n\w", RUNBOOK.partition("\n## Codes\n")[2].replace("`", ""))
-    assert sorted(entries) == sorted(set(codes()))
+    assert sorted(entries) == sorted(set(codes({"finding": 0, "Finding": 1})))
+
+
+def test_every_code_that_a_node_finds_has_a_row() -> None:
+    # The preflight's objections go straight to the operator.
+    assert {code for code in codes({"finding": 0}) if not table.row(code)} == {"configuration", "in-force"}
 
 
 @pytest.mark.parametrize("where", ["stopped", "unknown: last seen on db1", "db1"])
