@@ -55,6 +55,29 @@ def _refuses(stage: Stage, words: str) -> None:
     assert stage.server(stage.active) == server
 
 
+def hold_the_volume(stage: Stage) -> None:
+    """A loop device keeps a move from beginning. Without it, the database moves past all else that is in the way."""
+    lab, mount, config = stage.lab, stage.lab.mount, "/etc/lvm/lvm.conf"
+    wait_ok(stage)
+    loop = lab.ask(
+        stage.active, f"truncate -s 1M {mount}/image; losetup --find --show {mount}/image"
+    ).stdout.strip()
+    try:
+        _refuses(stage, f"losetup --detach {loop}")
+    finally:
+        lab.ask(stage.active, f"losetup --detach {loop}; rm {mount}/image")
+    wait_ok(stage)
+    holders = ("unshare -Urm sleep 900", f"sh -c 'exec sleep 900 </dev/mapper/{lab.volume}'")
+    started = "; ".join(f"systemd-run --quiet --collect --slice=holders {one}" for one in holders)
+    lab.ask(stage.active, f"{started}; mkdir -p {mount}/below; mount -t tmpfs below {mount}/below")
+    lab.ask(stage.passive, f"cp -a {config} /run; echo 'activation {{ volume_list = [] }}' >>{config}")
+    try:
+        _by_hadb(stage)
+    finally:
+        lab.ask(stage.passive, f"mv /run/lvm.conf {config}; rmdir {mount}/below", check=False)
+        lab.ask(stage.active, "systemctl stop holders.slice")
+
+
 def move_the_redo_log(stage: Stage) -> None:
     """The redo log is moved away under the server, and back; then the database moves."""
     lab = stage.lab
@@ -161,6 +184,7 @@ SCENARIOS = (
         Scenario(f"unseen, copy of the mount, {move}", partial(copy_the_mount, move=move), budget=45.0)
         for move in _MOVES
     ),
+    Scenario("unseen, holders of the volume", hold_the_volume, budget=45.0),
     Scenario("unseen, the redo log is moved away", move_the_redo_log, budget=FAILOVER),
     Scenario(
         "unseen, the binlogs are removed",
