@@ -95,6 +95,9 @@ def move_the_redo_log(stage: Stage) -> None:
 def remove_the_binlogs(stage: Stage) -> None:
     """The binlogs are removed under the server; after the remedy the database moves."""
     lab = stage.lab
+    # The binlog of the pillar begins with the next start.
+    lab.ask(stage.active, "crm_resource --restart --resource db-server", timeout=FAILOVER)
+    stage.wait_home(stage.active)
     wait_ok(stage)
     lab.ask(stage.active, f"rm {lab.datadir}/binlog.0*")
     _refuses(stage, "FLUSH LOGS")
