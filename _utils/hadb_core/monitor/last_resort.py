@@ -65,13 +65,12 @@ class LastResort:
         with contextlib.suppress(HadbError, OSError):
             if release.obstacle_in_cluster(node.other, node.name) or not fencing.can_fence(node):
                 return
-            # The peer's own journal will not have this, and hadb.history needs the cause.
+            # The peer's own journal will not have this, and hadb.history needs it.
             attributes.publish(directly, notices.OUTAGE, "storage-stalled", node.other)
             if self._has_had_luns(stalled - TOLD):
                 self._relay.tell(CONSENT, asked_at, 0)
                 print(
-                    f"only {node.other} has lost its LUNs, and it was not fenced: it may reset itself",
-                    flush=True,
+                    f"{node.other} has lacked its LUNs for {stalled:.0f} s: it may reset itself", flush=True
                 )
 
     def _has_had_luns(self, seconds: float) -> bool:

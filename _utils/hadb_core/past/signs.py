@@ -70,6 +70,8 @@ _RULES = (
      "{node} had no memory left, so its kernel killed the server"),
     # The next attempt finds the node off, though it had power when it failed.
     ("pacemaker-fenced", r"fence_hadb: (BMC \S+ took the command 'power off'.+?)(?: \]|$)", "fencing had failed: {1}"),
+    ("hadb-monitor", r"^(\S+) has lacked its LUNs for (\d+) s",
+     "{1} had lacked its LUNs for {2} s, and reset itself because its Pacemaker did not act"),
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stopped responding: frozen, panicked, rebooting, or off the network"),
@@ -117,7 +119,7 @@ _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, c
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
             "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", "fence_hadb_sbd", f"server({SERVER})",
-            f"filesystem({FILESYSTEM})", HADB)  # fmt: skip
+            f"filesystem({FILESYSTEM})", "hadb-monitor", HADB)  # fmt: skip
 """Whose lines in the journal count."""
 WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)
 """What journalctl is to look for in them: the rest of a journal is not even sent."""

@@ -155,6 +155,9 @@ def lose_all_disks(stage: Stage, dc: str) -> None:
     finally:
         if not stage.server_runs(stage.passive):
             lab.verb("power", node, "reset")
+    stage.wait_fenced(node)
+    last = lab.runner("history", "days=0.01")["history"][-1]
+    assert f"{node} had lacked its LUNs" in last, last
 
 
 def _elect(stage: Stage, node: str) -> None:

@@ -11,6 +11,7 @@ import pytest
 from hadb_core.checks import heartbeat
 from hadb_core.monitor import last_resort, relay
 from hadb_core.monitor.relay import CONSENT, REQUEST
+from hadb_core.past import signs
 
 DUE = 18 + last_resort.PACEMAKERS_TURN
 
@@ -54,10 +55,12 @@ def pair(node, cluster, monkeypatch, tmp_path):
         yield SimpleNamespace(db1=db1, db2=db2, resets_within=resets_within)
 
 
-def test_the_node_resets_itself_once_pacemaker_has_had_its_turn(pair, cluster):
+def test_the_node_resets_itself_once_pacemaker_has_had_its_turn(pair, cluster, capsys):
     assert not pair.resets_within(DUE) and pair.resets_within(2)
     assert last_resort.SYSRQ.read_text() == "b"
     assert "--name hadb-outage --update storage-stalled --node db1" in cluster.changes[0]
+    said = signs.Said(0, "db2", "hadb-monitor", capsys.readouterr().out)
+    assert signs.read(said).cause.startswith(f"db1 had lacked its LUNs for {DUE} s, and reset itself")
 
 
 def test_a_pause_that_the_peer_has_shared_is_waited_for(pair):
