@@ -35,6 +35,8 @@ DEFAULTS = CHECKOUT / "hadb/parameters/defaults.yaml"
 
 # The array's card in the clients' network (topology.toml): it is also the third machine there.
 ARRAY_CARD = "vec0"
+# The nodes' route to the clients behind the router (hadblab/router.py).
+BEHIND, ROUTER = "10.99.0.0/24", "10.20.0.2"
 
 # Seconds; two busy cores. A run from blank takes minutes, everything else far less.
 UP_SECONDS = 900.0

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from hadblab import addresses, bmc, chassis, container, events, kernel, network, power, seed, share, ssh, uml
+from hadblab import addresses, bmc, chassis, container, events, kernel, network, power, router, seed, share, ssh, uml
 from hadblab.errors import LabError
 from hadblab.kernel import Kernel
 from hadblab.plan import Found
@@ -76,14 +76,20 @@ def make_network(run: RunDir, topology: Topology) -> None:
 
     :raises LabError: a command failed.
     """
-    for command in network.create(run.namespace, topology):
+    for command in (*network.create(run.namespace, topology), *router.create(run.namespace, topology)):
         run_command(command)
+    run_command(run.inside_of(router.ROUTER, "nft", "-f", "-"), input=router.RULES)
     run_command(run.inside("nft", "-f", "-"), input=network.guard(topology))
     # In the namespace, so that it ends with the lab.
     subprocess.Popen(
         run.inside(sys.executable, "-S", share.__file__, str(run.namespace_file)),
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True,
     )  # fmt: skip
+
+
+def masquerade(run: RunDir, *, is_on: bool) -> None:
+    """Let the router hide the clients' new connections behind its own address, or not."""
+    run_command(run.inside_of(router.ROUTER, "nft", "-f", "-"), input=router.masquerading(is_on=is_on))
 
 
 def make_directories(run: RunDir, topology: Topology) -> None:

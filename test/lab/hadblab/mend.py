@@ -19,6 +19,7 @@ def mend(run: RunDir, topology: Topology) -> None:
             effects.freeze(run, name, frozen=False)
     for link in (*topology.networks, network.BMC):
         links.heal(run, topology, link, None)
+    effects.masquerade(run, is_on=False)
     for node in topology.nodes.values():
         if node.bmc is not None:
             effects.lying_bmc(run, node.name, lies=False)

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+from hadblab.addresses import own_namespace
 from hadblab.errors import LabError
 
 # Longer paths do not leave room for ssh's control sockets (108 characters in all).
@@ -101,6 +102,14 @@ class RunDir:
     def inside(self, *argv: str) -> list[str]:
         """Return the command line that runs ``argv`` in the lab's network namespace."""
         return ["nsenter", f"--net={self.namespace_file}", "--", *argv]
+
+    def namespace_file_of(self, name: str) -> Path:
+        """Return the file of a namespace inside the lab: a container's, the router's or the clients'."""
+        return self.namespace_file.with_name(own_namespace(self.namespace, name))
+
+    def inside_of(self, name: str, *argv: str) -> list[str]:
+        """Return the command line that runs ``argv`` in such a namespace."""
+        return ["nsenter", f"--net={self.namespace_file_of(name)}", "--", *argv]
 
 
 def locate() -> RunDir:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import tarfile
 
-from hadblab import seed_iscsi, seed_salt
+from hadblab import router, seed_iscsi, seed_salt
 from hadblab.seed_files import File, Files
 from hadblab.topology import Node, Topology
 
@@ -59,6 +59,9 @@ def _identity(topology: Topology, node: Node) -> Files:
             prefix = topology.networks[card.network].prefix
             text = f"auto vec{position}\niface vec{position} inet static\n    address {card.address}/{prefix}\n"
             text += f"iface vec{position} inet6 static\n    address {card.address6}\n" if card.address6 else ""
+            if node.role == "node" and card.network == topology.management.name:
+                for destination, gateway in router.routes(topology.management):
+                    text += f"    up ip route replace {destination} via {gateway} dev vec{position}\n"
             files[f"etc/network/interfaces.d/vec{position}"] = File(text)
     return files
 

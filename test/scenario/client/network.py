@@ -4,20 +4,21 @@ from __future__ import annotations
 
 import ctypes
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pymysql
 
+from hadblab import router
 from scenario.lab import Lab
 
 _NETWORK = 0x40000000
 
 
-def threads(lab: Lab, count: int = 1) -> ThreadPoolExecutor:
+def threads(lab: Lab, count: int = 1, *, behind_router: bool = False) -> ThreadPoolExecutor:
     """Return a pool of them. A socket that one has opened stays in that network, whoever uses it."""
+    file = lab.run.namespace_file_of(router.CLIENTS) if behind_router else lab.run.namespace_file
 
     def enter() -> None:
-        with Path(lab.run.namespace_file).open("rb") as namespace:
+        with file.open("rb") as namespace:
             assert ctypes.CDLL(None).setns(namespace.fileno(), _NETWORK) == 0
 
     return ThreadPoolExecutor(count, initializer=enter)

@@ -1,15 +1,16 @@
-"""Runs the pooled clients as a process of their own inside the lab's network, and reads their log."""
+"""Runs the pooled clients as a process of their own behind the lab's router, and reads their log."""
 
 from __future__ import annotations
 
 import json
 import subprocess
+import sys
 import time
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
 from hadb_core import files
+from hadblab import router
 from scenario.client import client_log, pooled
 from scenario.client.writer import Writer
 from scenario.verdict import invariants
@@ -31,7 +32,9 @@ class Pool:
 
     def start(self) -> None:
         """Start them, and do not wait."""
-        program = self._writer.lab.python(Path(pooled.__file__), str(self._log))
+        program = self._writer.lab.run.inside_of(
+            router.CLIENTS, sys.executable, pooled.__file__, str(self._log)
+        )
         self._process = subprocess.Popen(program, stdin=subprocess.PIPE, text=True)
         assert self._process.stdin
         self._process.stdin.write(json.dumps(self._writer.settings()))

@@ -1,6 +1,6 @@
 """Clients as OpenStack's services are: a pool of oslo.db with its defaults, so without any timeout for an answer.
 
-Run inside the lab's network as ``pooled.py LOG``, with the settings of ``client.py`` on standard input. Each attempt
+Run behind the lab's router as ``pooled.py LOG``, with the settings of ``client.py`` on standard input. Each attempt
 that has ended is a line ``{worker, began, ended, error}``, in seconds of CLOCK_MONOTONIC.
 """
 

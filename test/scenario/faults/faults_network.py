@@ -8,7 +8,7 @@ from pathlib import Path
 
 from scenario.faults import announce
 from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables
-from scenario.lab import ARRAY_CARD
+from scenario.lab import ARRAY_CARD, BEHIND, ROUTER
 from scenario.scenario import CUT_OFF, FAILOVER, Scenario
 from scenario.stage import Stage, clean_up, free_addresses
 from scenario.wait import until
@@ -83,7 +83,7 @@ def lose_carrier(stage: Stage) -> None:
     try:
         stage.wait_home(stage.passive)
     finally:
-        lab.ask(stage.active, f"{switch} up")
+        lab.ask(stage.active, f"{switch} up; ip route replace {BEHIND} via {ROUTER}")
     _reconnect(stage, *lab.fences)
 
 

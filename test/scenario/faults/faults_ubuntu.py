@@ -10,7 +10,7 @@ from scenario import debian
 from scenario.at_once import of_each
 from scenario.faults.faults import CALM
 from scenario.faults.faults_node import reboot
-from scenario.lab import Lab
+from scenario.lab import BEHIND, ROUTER, Lab
 from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
 
@@ -32,10 +32,12 @@ _SECONDS = 300
 _NO_IFUPDOWN = "rm -r /etc/network/interfaces*; apt-get -qq purge ifupdown"
 _NETPLAN = """set -e; apt-get -qq install netplan.io; {no_ifupdown}
 umask 077
-echo 'network: {{version: 2, ethernets: {{vec0: {{addresses: [{address}/24]}}}}}}' >/etc/netplan/50-site.yaml
+echo 'network: {{version: 2, ethernets: {{vec0: {{addresses: [{address}/24],
+  routes: [{{to: {behind}, via: {router}}}]}}}}}}' >/etc/netplan/50-site.yaml
 netplan apply"""
 _NETWORKD = """set -e; {no_ifupdown}
-printf '[Match]\\nName=vec0\\n[Network]\\nAddress={address}/24\\n' >/etc/systemd/network/50-site.network
+printf '[Match]\\nName=vec0\\n[Network]\\nAddress={address}/24\\n[Route]\\nDestination={behind}\\nGateway={router}\\n' \\
+  >/etc/systemd/network/50-site.network
 systemctl enable --now systemd-networkd"""
 _OF_THE_VENDOR = """defaults {
     user_friendly_names yes
@@ -121,7 +123,8 @@ def change_key(stage: Stage) -> None:
 
 def _manage(lab: Lab, script: str) -> None:
     def change(node: str) -> None:
-        words = script.format(no_ifupdown=_NO_IFUPDOWN, address=lab.pillar["nodes"][node]["address"])
+        address = lab.pillar["nodes"][node]["address"]
+        words = script.format(no_ifupdown=_NO_IFUPDOWN, address=address, behind=BEHIND, router=ROUTER)
         lab.ask(node, words, timeout=_SECONDS)
 
     of_each(lab.nodes, change)

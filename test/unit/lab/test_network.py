@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 from topologies import default
 
-from hadblab import links, network
+from hadblab import links, network, router
 from hadblab.errors import LabError
 from hadblab.network import Part
 from hadblab.topology import UnknownNameError
@@ -24,6 +24,12 @@ def test_no_way_leads_out():
     assert not [line for line in made if "route" in line or "nat" in line]
     # A container's cards end in a namespace that has nothing else.
     assert [line.split()[-2:] for line in made if "veth" in line] == [["netns", "ns.salt"]]
+
+
+def test_the_router_joins_only_namespaces_of_the_lab():
+    made = lines(list(router.create("ns", default())))
+    assert {line.split()[-1] for line in made if "veth" in line} == {"ns.router", "ns.clients"}
+    assert all(line.startswith(("ip -n ns", "ip netns add ns.", "ip netns exec ns.")) for line in made)
 
 
 def ends(link: str, node: str | None, part: Part = network.EVERYTHING) -> list[str]:
