@@ -1,6 +1,6 @@
 """The timeouts that must nest: how each follows from the others, and the inequalities between them. Pure.
 
-All times are in seconds. docs/timeouts.md is the operator's view of this file.
+Times are in seconds, unless their name or description says ms. docs/timeouts.md is the operator's view of this file.
 """
 
 from __future__ import annotations
@@ -40,6 +40,12 @@ _RESERVATION_RESET = 10  # for the watcher's own look, and the reset of its node
 _STOCK_DETECTION = 10  # open-iscsi's noop_out_interval plus noop_out_timeout
 # corosync-qdevice's own is 10 s, which every failover would wait for.
 _DEVICE_TIMEOUT_MS = 3000
+# AD_SHORT_TIMEOUT_TIME is 3 s, counted in ticks of 100 ms that each run late. One more tick disables the port.
+_FAST_LACP_MS = 3500
+_TOKEN_STEP_MS = 500
+_LONGEST_TOKEN_MS = 60_000  # as in the schema
+# A node rests with the token for 8 % of its timeout, which a peer that still has 1000 ms must outlast.
+_LONGEST_DEFAULT_TOKEN_MS = 10_000
 
 
 def no_path_retry(max_pause: int, polling_interval: int) -> int:
@@ -295,3 +301,105 @@ def violated(inequalities: Iterable[Inequality], timers: Timers) -> list[Finding
         for one in inequalities
         if not one.holds(timers)
     ]
+
+
+class Bond(NamedTuple):
+    """A bond's options by their kernel names, with times in ms. The defaults are those of a bond of hadb's."""
+
+    name: str
+    mode: str
+    arp_interval: int = 0
+    arp_missed_max: int = 2
+    lacp_rate: str = "fast"
+    miimon: int = 100
+    downdelay: int = 0
+
+    @property
+    def silence_ms(self) -> int | None:
+        """How long it sends into a cable that is silent both ways; ``None`` if that outlasts any token."""
+        if self.mode == "broadcast":
+            return 0
+        if self.mode == "802.3ad":
+            # Linux, ad_rx_machine(). The slow rate takes 90 s.
+            return _FAST_LACP_MS if self.lacp_rate == "fast" else None
+        if not self.arp_interval:
+            return None
+        # bond_time_in_interval() allows half an interval more, and the monitor runs once an interval.
+        intervals = self.arp_missed_max + 1.5
+        if self.mode == "active-backup":
+            # bond_ab_arp_probe() tries one port an interval, and may begin with the dead one.
+            intervals += 2
+        return math.ceil(intervals * self.arp_interval)
+
+    @property
+    def failover_ms(self) -> int:
+        """The longest time to drop a cable, of the faults that it notices."""
+        # The ARP monitor takes the place of miimon, and treats a lost carrier as silence.
+        has_arp_monitor = self.arp_interval and self.mode != "802.3ad"
+        carrier_ms = 0 if has_arp_monitor else self.miimon + self.downdelay
+        return max(carrier_ms, self.silence_ms or 0)
+
+
+class Token(NamedTuple):
+    """Corosync's ``token`` and ``token_retransmits_before_loss_const``."""
+
+    timeout_ms: int
+    retransmits: int
+
+    @property
+    def tolerated_ms(self) -> int:
+        """The longest gap in the heartbeat that keeps the membership.
+
+        The token may have rested for 0.8 retransmit intervals before the gap, and is sent again up to one interval
+        after it (Corosync, totem_volatile_config_read()). knet keeps a single link up for two tokens, so adds nothing.
+        """
+        interval = self.timeout_ms / (self.retransmits + 0.2)
+        return max(0, int(self.timeout_ms - 1.8 * interval))
+
+
+def bond_of_pillar(heartbeat: Mapping[str, Any]) -> Bond | None:
+    """Return the bond that ``hadb:heartbeat`` describes, if any."""
+    bond = heartbeat["bond"]
+    return Bond(bond["name"], bond["mode"], bond["arp_interval"]) if heartbeat["mode"] == "bond" else None
+
+
+def token_of_pillar(corosync: Mapping[str, Any]) -> Token:
+    """Return the token of ``hadb:corosync``."""
+    return Token(corosync["token"], corosync["token_retransmits_before_loss_const"])
+
+
+def token_for(bond: Bond, retransmits: int) -> int | None:
+    """Return the shortest round token in ms that outlasts the bond's failover; ``None`` if the pillar allows none."""
+    tokens = range(_TOKEN_STEP_MS, _LONGEST_TOKEN_MS + 1, _TOKEN_STEP_MS)
+    return next((ms for ms in tokens if Token(ms, retransmits).tolerated_ms >= bond.failover_ms), None)
+
+
+def default_token(bond: Bond, usual: Token, consensus_ms: int, *, has_sbd: bool) -> int:
+    """Return the token in ms for a pillar that has none: the usual one, or what the bond needs if that is safe.
+
+    The pillar does not know the SBD header. Any header that satisfies ``watchdog-below-path`` has
+    ``_SERVANT_RESTART`` to spare, so a membership within that time satisfies ``watchdog-below-token``.
+    """
+    longest = 1000 * _SERVANT_RESTART - consensus_ms if has_sbd else _LONGEST_DEFAULT_TOKEN_MS
+    needed = token_for(bond, usual.retransmits)
+    return needed if needed and usual.timeout_ms < needed <= longest else usual.timeout_ms
+
+
+def token_below_bond(bond: Bond, token: Token) -> list[Finding]:
+    """Return a finding unless the inequality holds: the bond's failover <= the gap that the token tolerates."""
+    if bond.failover_ms <= token.tolerated_ms:
+        return []
+    found = (
+        f"the heartbeat's {bond.mode} bond {bond.name} takes up to {bond.failover_ms} ms to drop a dead cable, but "
+        f"Corosync's token of {token.timeout_ms} ms tolerates only {token.tolerated_ms} ms, so the loss of one cable "
+        "could get a node fenced"
+    )
+    needed = token_for(bond, token.retransmits)
+    lines = [f"write `token: {needed}` or more under hadb:corosync"] if needed else []
+    if bond.arp_interval and bond.mode != "802.3ad":
+        lines.append("shorten the bond's `arp_interval` (hadb:heartbeat:bond, if hadb manages it)")
+    if not needed:
+        lines.append(
+            "remove hadb:corosync:token_retransmits_before_loss_const, and any `downdelay` of the bond"
+        )
+    return [finding("token-below-bond", found, f"{', or '.join(lines)}; then `salt-run hadb.deploy`")]

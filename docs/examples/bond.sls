@@ -1,4 +1,6 @@
 # One bond over both cables, so one Corosync link, with LACP.
+# LACP takes 3.5 s to drop a silent cable, so Corosync's token is 4500 ms, and a failover takes 3.5 s longer than
+# with separate links or active-backup (docs/timeouts.md).
 hadb:
   nodes:
     db1:

@@ -12,7 +12,7 @@ heartbeat:
     arp_interval: 100         # ms; carrier alone does not see a dead path behind a media converter
 corosync:
   port: 5405
-  token: 1000                 # ms, corosync.conf(5); for direct cables, docs/decisions/0062
+  token: 1000                 # ms, corosync.conf(5); for direct cables, docs/decisions/0062; a slow bond raises it
   consensus: 250              # ms; with two nodes less than the token is safe
   token_retransmits_before_loss_const: 10
   crypto_cipher: aes256

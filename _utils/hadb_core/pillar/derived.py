@@ -22,6 +22,7 @@ _AGENTS = {"xvm": "fence-virt"} | dict.fromkeys(
     ("idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilanplus"), "fence-agents-ipmilan"
 )
 _LONGEST = 1500  # s, as in the schema
+_LONGEST_MS = 120_000
 # Since MariaDB 11.6 an update fails with error 1020 where another client has changed the row since it was read.
 _FOR_OPENSTACK = {"loose-innodb-snapshot-isolation": "OFF"}
 _OFFSITE = {"every": 900, "keep_days": 30}
@@ -62,6 +63,8 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
             backup["offsite"] = dict(_OFFSITE)
     if heartbeat and _too_wide(_values(given, "nodes"), heartbeat["prefix_length"]):
         changed["heartbeat"] = {**heartbeat, "prefix_length": _USUAL_IPV6_PREFIX}
+    if heartbeat and "corosync" in ours:
+        changed["corosync"] = {**ours["corosync"], "token": _token(ours, given)}
     if database:
         theirs = _mapping(given, "backup")
         is_logged = backup.get("log") if theirs.get("log") is None else theirs["log"]
@@ -125,10 +128,29 @@ def _patience(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, An
     return {"storage": storage, "pacemaker": policy}
 
 
-def _number(given: Mapping[str, Any], key: str, default: int) -> int:
-    """Return a number of seconds; what is none is the schema's to name."""
+def _token(ours: Mapping[str, Any], given: Mapping[str, Any]) -> int:
+    """Return the token in ms that follows from the heartbeat's bond."""
+    bond, corosync = ours["heartbeat"]["bond"], ours["corosync"]
+    their_bond, their_corosync = _mapping(given, "heartbeat", "bond"), _mapping(given, "corosync")
+    if (_mapping(given, "heartbeat").get("mode") or ours["heartbeat"]["mode"]) != "bond":
+        return corosync["token"]
+    interval = _number(their_bond, "arp_interval", bond["arp_interval"], _LONGEST_MS)
+    retransmits, consensus = (
+        _number(their_corosync, key, corosync[key], _LONGEST_MS)
+        for key in ("token_retransmits_before_loss_const", "consensus")
+    )
+    return timeouts.default_token(
+        timeouts.Bond(bond["name"], their_bond.get("mode") or bond["mode"], interval),
+        timeouts.Token(corosync["token"], retransmits),
+        consensus,
+        has_sbd=bool(_mapping(given, "fencing").get("sbd")),
+    )
+
+
+def _number(given: Mapping[str, Any], key: str, default: int, most: int = _LONGEST) -> int:
+    """Return a number, by default of seconds; what is none is the schema's to name."""
     value = given.get(key)
-    return value if isinstance(value, int) and 0 <= value <= _LONGEST else default
+    return value if isinstance(value, int) and 0 <= value <= most else default
 
 
 def _agents(given: Mapping[str, Any]) -> list[str]:

@@ -71,7 +71,7 @@ COROSYNC = record(
     {
         "port": number("UDP port of the first link.", 1024, 65500),
         "token": time(
-            "Time until a silent node is declared lost, ms; knet pings at most five times a second.",
+            "Time until a silent node is declared lost, ms. Left out, it follows a heartbeat bond: 4500 with 802.3ad.",
             "ms",
             1000,
             60000,
