@@ -9,13 +9,13 @@ from types import ModuleType
 from typing import Any
 
 from hadb_core import files, notices, resources, timeouts
-from hadb_core.checks import host, run, table
+from hadb_core.checks import bond, host, run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
 from hadb_core.findings import Finding
 from hadb_core.pillar import document as documents
-from hadb_core.pillar import services
+from hadb_core.pillar import interfaces, services
 from hadb_core.process import RunAll
 
 _OF_PROBES = [row for row in table.CHECKS if row.every is table.By.PROBES and row.code in table.DECISIVE]
@@ -82,10 +82,21 @@ def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str
     found = timeouts.violated(
         timeouts.OF_VOLUME, timeouts.of_pillar(document)._replace(path_failover=seconds)
     )
-    return [{"found": one.found, "remedy": one.remedy} for one in found] + [
+    found += _token_below_own_bond(document)
+    return [{"code": one.code, "found": one.found, "remedy": one.remedy} for one in found] + [
         {"found": f"on {socket.gethostname()}, {one.reason}", "remedy": one.remedy}
         for one in host.refusals(run_all, document)
     ]
+
+
+def _token_below_own_bond(document: Mapping[str, Any]) -> list[Finding]:
+    """Judge the pillar's token by a bond that the site has set up. The preflight judges hadb's own by the pillar."""
+    heartbeat = interfaces.heartbeat(document, socket.gethostname())
+    if heartbeat["manage"]:
+        return []
+    token = timeouts.token_of_pillar(document["corosync"])
+    bonds = bond.under_all(interfaces.links(heartbeat))
+    return [found for one in bonds for found in timeouts.token_below_bond(one, token)]
 
 
 def _probed(here: Node) -> list[Finding]:

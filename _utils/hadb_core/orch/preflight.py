@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
-from hadb_core import restic_url
+from hadb_core import restic_url, timeouts
 from hadb_core.database import db_config, db_memory, db_paths
 from hadb_core.errors import Refused
 from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
@@ -32,8 +32,6 @@ MAX_SKEW = 10.0
 SALT_FLOOR = {3006: (3006, 17), 3007: (3007, 9)}
 # The releases that hadb/parameters/os_family/Debian.yaml has the names of packages for.
 UBUNTU = ("22", "24", "26")
-# An active-backup bond changes cables in five ARP intervals. The sixth is for sending the token again.
-_ARP_INTERVALS_PER_TOKEN = 6
 
 
 def check(document: Document, facts: Facts) -> list[Finding]:
@@ -60,6 +58,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _releases,
         _clocks,
         _interfaces,
+        _token,
         _firewalls,
         _vips_free,
         _ids,
@@ -98,7 +97,8 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     found += _misspelt_repository(document, told.values(), in_use=True)
     found += dict.fromkeys(one for system in told.values() for one in system.get("certificate_warnings", ()))
     found += [f"{node}: {one['found']}" for node, system in told.items() for one in system.get("cables", ()) if one.get("warning")]
-    found += [*_slow_bond(document), *_single_cpus(document, told), *_small_redo(document, told)]
+    found += [f"{one.found}; {one.remedy}" for one in _token_below_bond(document) if not _is_new(document, facts)]
+    found += [*_single_cpus(document, told), *_small_redo(document, told)]
     of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
     return found + [
         f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
@@ -116,15 +116,25 @@ def _small_redo(document: Document, systems: Facts) -> Iterator[str]:
             yield f"{hint.found}; {hint.remedy}"
 
 
-def _slow_bond(document: Document) -> Iterator[str]:
-    heartbeat, token = document["heartbeat"], document["corosync"]["token"]
-    bond, longest = heartbeat["bond"], token // _ARP_INTERVALS_PER_TOKEN
-    has_idle_cable = heartbeat["manage"] and heartbeat["mode"] == "bond" and bond["mode"] == "active-backup"
-    if has_idle_cable and bond["arp_interval"] > longest:
-        yield (
-            f"hadb:heartbeat:bond:arp_interval: {bond['arp_interval']} ms is too slow for Corosync's token of "
-            f"{token} ms, so the loss of one cable can get a node fenced; remove the key, or write at most {longest}"
-        )
+def _is_new(document: Document, facts: Facts) -> bool:
+    """Return whether both nodes report that they have no database yet."""
+    systems = [system for _, system in _systems(facts) if not is_error(system)]
+    return len(systems) == len(document["nodes"]) and not any(system.get("paths") for system in systems)
+
+
+def _token_below_bond(document: Document) -> list[Finding]:
+    """Only for a bond that hadb manages: the nodes judge a site's own by its real timers."""
+    bond = timeouts.bond_of_pillar(document["heartbeat"])
+    if not bond or not document["heartbeat"]["manage"]:
+        return []
+    return timeouts.token_below_bond(bond, timeouts.token_of_pillar(document["corosync"]))
+
+
+def _token(document: Document, facts: Facts) -> Iterator[Finding]:
+    """A cluster that exists is only warned: it must stay possible to upgrade and repair it."""
+    if _is_new(document, facts):
+        for one in _token_below_bond(document):
+            yield Finding("cluster", "pillar", "", one.found, one.remedy)
 
 
 def _single_cpus(document: Document, systems: Facts) -> Iterator[str]:
@@ -462,7 +472,11 @@ def _sbd(document: Document, facts: Facts) -> Iterator[Finding]:
 
 def _configuration(document: Document, facts: Facts) -> Iterator[Finding]:
     """The cluster's configuration is one document: why it cannot be changed is the same on both nodes."""
-    told = {(one["found"], one["remedy"]): None for known in facts.values() for one in known.get("configuration", ())}
+    objections = [one for known in facts.values() for one in known.get("configuration", ())]
+    if not _is_new(document, facts):
+        # A reinstalled node takes its cluster for a new one.
+        objections = [one for one in objections if one.get("code") != "token-below-bond"]
+    told = {(one["found"], one["remedy"]): None for one in objections}
     for found, remedy in told:
         yield Finding("cluster", "configuration", "a pillar that this cluster can take", found, remedy)
 

@@ -29,6 +29,11 @@ def heartbeat(document: Document, node: str) -> dict[str, Any]:
     return {**settings, "interfaces": [words[name] for name in settings["interfaces"]]}
 
 
+def links(settings: Mapping[str, Any]) -> list[str]:
+    """Return the interface of each Corosync link, from ``hadb:heartbeat``."""
+    return [settings["bond"]["name"]] if settings["mode"] == "bond" else settings["interfaces"]
+
+
 def faults(document: Document) -> Iterator[str]:
     """Yield what is wrong with the nodes' own names."""
     known = named(document)

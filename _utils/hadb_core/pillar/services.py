@@ -42,7 +42,7 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
         "backup": _of_backups(document),
         "vips": {name: [vip["address"], nics[vip["interface"]]] for name, vip in vips.items()},
         "witnesses": {name: vip.get("witnesses", []) for name, vip in vips.items()},
-        "links": [heartbeat["bond"]["name"]] if heartbeat["mode"] == "bond" else heartbeat["interfaces"],
+        "links": interfaces.links(heartbeat),
         "relay": _of_relay(document, node),
         "ours": sorted(address for one in document["nodes"].values() for address in _addresses(one)),
         "sbd": _of_sbd(document),

@@ -531,22 +531,36 @@ def test_a_rival_network_file_of_a_running_cluster_and_a_lax_certificate_stop_no
 
 
 @pytest.mark.parametrize(
-    ("bond", "token", "is_slow"),
+    ("bond", "token", "needed"),
     [
-        ({}, 1000, False),
-        ({"arp_interval": 166}, 1000, False),
-        ({"arp_interval": 200}, 1000, True),
-        ({"arp_interval": 200}, 3000, False),
-        ({"arp_interval": 200, "mode": "802.3ad"}, 1000, False),
+        ({}, 1000, None),
+        ({"arp_interval": 200}, 1000, 1500),
+        ({"arp_interval": 200}, 1500, None),
+        ({"mode": "802.3ad"}, 4000, 4500),
+        ({"mode": "802.3ad"}, 4500, None),
     ],
 )
-def test_a_bond_that_changes_cables_too_slowly_for_the_token_is_warned_of(bond, token, is_slow):
-    site = changed("corosync:token", token)
+def test_a_token_below_the_bond_stops_a_new_build_and_only_warns_a_running_cluster(bond, token, needed):
+    site, facts = changed("corosync:token", token), blank()
     site["heartbeat"]["bond"].update(bond)
-    assert warnings(site, blank()) == []
+
+    def reported():
+        refusals = [one.remedy for one in check(site, facts) if "token" in one.found]
+        return [[f"`token: {needed}`" in one for one in texts] for texts in (refusals, warnings(site, facts))]
+
+    assert reported() == [[], []], "separate links"
     site["heartbeat"]["mode"] = "bond"
-    remedies = [one.partition("; ")[2] for one in warnings(site, blank())]
-    assert remedies == (["remove the key, or write at most 166"] if is_slow else [])
+    assert reported() == [[True] if needed else [], []]
+    facts["db2"]["system"]["paths"] = ["/dbmnt/mysql"]
+    assert reported() == [[], [True] if needed else []]
+
+
+def test_the_own_bond_of_a_reinstalled_node_does_not_stop_its_cluster():
+    facts = blank()
+    facts["db1"]["configuration"] = [{"code": "token-below-bond", "found": "too short", "remedy": ""}]
+    assert "too short" in said(facts)
+    facts["db2"]["system"]["paths"] = ["/dbmnt/mysql"]
+    assert said(facts) == ""
 
 
 def test_a_single_cpu_is_warned_of_only_with_a_quorum_device():
