@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -14,7 +15,8 @@ import pytest
 from corosync_pair import NODES, Pair, pair, until
 from joined_module import corosync as joined
 
-from hadb_core.corosync import corosync_conf, corosync_wanted
+from hadb_core import timeouts
+from hadb_core.corosync import corosync_conf, corosync_runtime, corosync_wanted
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.status import reports
 
@@ -212,3 +214,48 @@ def test_a_silent_node_is_told_while_a_long_token_still_waits_for_it(nodes: Pair
     assert told() == []
     nodes.kill("db2")
     assert until(told) == ["heartbeat-silent"] and members(corosync) == ["db1", "db2"]
+
+
+def test_a_reload_to_the_token_of_an_lacp_bond_keeps_the_membership_and_outlasts_a_silent_cable(
+    nodes: Pair, corosync: SimpleNamespace
+) -> None:
+    bond = timeouts.Bond("bond1", "802.3ad")
+    needed = timeouts.token_for(bond, 10)
+    other = joined(nodes.run_all("db2"))
+
+    def configure(node: str, token: int | None) -> None:
+        settings = {**SETTINGS, "token": token, "consensus": 250, "token_retransmits_before_loss_const": 10}
+        one_link = {name: links[:1] for name, links in NODES.items()}
+        nodes.configure(node, corosync_conf.render(corosync_wanted.wanted("nova-db", one_link, settings)), KEY)
+
+    def reload(*tokens: int | None) -> None:
+        for node, token in zip(NODES, tokens, strict=True):
+            configure(node, token)
+        corosync.reload()
+        running = (corosync, other)
+        until(lambda: tuple(corosync_runtime.token(one._cmap("icmap")).timeout_ms for one in running) == tokens)
+
+    def losses() -> list[int]:
+        keys = ("stats.srp.gather_entered", "stats.knet.node2.link0.down_count")
+        return [corosync._cmap("stats")[key] for key in keys]
+
+    def silence() -> None:
+        nodes.disturb(bond.failover_ms)
+        time.sleep(bond.failover_ms / 1000 + 2)
+
+    for node in NODES:
+        configure(node, 1000)
+    formed(nodes, corosync)
+    time.sleep(2)
+    before = losses()
+    # Only one of the two nodes rests with the token, so each has the longer one in turn.
+    for tokens in ((needed, 1000), (1000, needed), (needed, needed)):
+        reload(*tokens)
+        time.sleep(4)
+    # libknet is more patient with a link in its first ten seconds, which are over.
+    silence()
+    assert losses() == before
+    reload(1000, 1000)
+    time.sleep(2)
+    silence()
+    assert all(now > then for now, then in zip(losses(), before, strict=True)), "the old token and pings do not"

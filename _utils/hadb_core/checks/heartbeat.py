@@ -5,7 +5,8 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 
-from hadb_core import files, notices
+from hadb_core import files, notices, timeouts
+from hadb_core.checks import bond
 from hadb_core.checks.node import Node
 from hadb_core.corosync import corosync_conf, corosync_ready, corosync_runtime, quorum
 from hadb_core.errors import CommandFailed
@@ -28,12 +29,38 @@ def links(node: Node) -> Iterator[Finding]:
 
 
 def configuration(node: Node) -> Iterator[Finding]:
-    """The running Corosync does what its file says. Once it does, it is asked again only after the file has changed."""
+    """The running Corosync does what its file says, and its token outlasts a bond's failover.
+
+    Once it follows the file, it is queried again only after the file has changed.
+    """
     text = files.read(notices.OF_COROSYNC)
     if text and text != node.notes.corosync_conf and (settings := cmap(node, "icmap")):
         changes = corosync_runtime.pending(settings, corosync_conf.parse(text))
         node.notes.corosync_conf = "" if changes else text
+        node.notes.token = corosync_runtime.token(settings)
         yield from corosync_ready.restart_due(changes, node.other)
+    if node.notes.token:
+        for one in bond.under_all(node.links):
+            yield from timeouts.token_below_bond(one, node.notes.token)
+
+
+def bond_monitoring(node: Node) -> Iterator[Finding]:
+    """A bond under the whole heartbeat notices a silent cable."""
+    for one in bond.under_all(node.links):
+        if one.silence_ms is None:
+            is_lacp = one.mode == "802.3ad"
+            fault = (
+                "takes 90 s to drop a silent cable"
+                if is_lacp
+                else "never drops a cable that keeps its carrier"
+            )
+            options = "`lacp_rate fast`" if is_lacp else "`arp_interval 100` and the peer as `arp_ip_target`"
+            yield finding(
+                "bond-unwatched",
+                f"the heartbeat's {one.mode} bond {one.name} {fault}, so one such cable could get a node fenced, "
+                "whatever Corosync's token",
+                f"give the bond {options} on both nodes, or add a heartbeat link that does not use it",
+            )
 
 
 def quorum_device(node: Node) -> Iterator[Finding]:

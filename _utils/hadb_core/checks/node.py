@@ -9,6 +9,7 @@ from typing import Any
 
 from hadb_core.effects import block
 from hadb_core.process import RunAll, directly
+from hadb_core.timeouts import Token
 
 
 @dataclass
@@ -19,8 +20,8 @@ class Notes:
         How many paths each LUN has had.
     accepted
         What identifies the server and the option file that it has accepted.
-    corosync_conf
-        The file that the running Corosync was found to follow.
+    corosync_conf, token
+        The file that the running Corosync was found to follow; its token when it was last queried.
     client, certificates
         What identifies the client and the certificates, each with the last answer about it.
     """
@@ -29,6 +30,7 @@ class Notes:
     failed_paths: int = 0
     accepted: object = None
     corosync_conf: str = ""
+    token: Token | None = None
     client: tuple[object, str] = (None, "")
     certificates: tuple[object, Any] = (None, None)
     certificate_end: float | None = None

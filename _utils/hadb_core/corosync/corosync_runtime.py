@@ -9,6 +9,7 @@ from typing import Any
 from hadb_core.corosync.corosync_conf import Section, flatten
 from hadb_core.corosync.corosync_plan import Change, compare
 from hadb_core.errors import Unreadable
+from hadb_core.timeouts import Token
 
 # "runtime.votequorum.two_node (u8) = 1"; keys never hold a space (icmap.c allows [a-zA-Z0-9._-/:]).
 _LINE = re.compile(r"^(\S+) \(([a-z]+[0-9]*)\) =(?: (.*))?$")
@@ -157,6 +158,15 @@ def _links(
                 if link["id"] == int(match.group(2)):
                     link["peers"][names.get(int(match.group(1)), match.group(1))] = value == 1
     return links
+
+
+def token(icmap: Mapping[str, Any]) -> Token:
+    """Return the token that is in force. Raises :class:`~hadb_core.errors.Unreadable` if the map lacks it."""
+    key = "runtime.config.totem.token"
+    try:
+        return Token(icmap[key], icmap[f"{key}_retransmits_before_loss_const"])
+    except KeyError as missing:
+        raise Unreadable("corosync-cmapctl", f"{missing} is missing") from None
 
 
 def effective(icmap: Mapping[str, Any]) -> dict[str, str]:
