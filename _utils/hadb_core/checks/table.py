@@ -140,6 +140,7 @@ CHECKS = (
     Check("relay-silent", WARNING, BOTH, By.PROBES),
     Check("bond-cable-lost", WARNING, BOTH, 30, network.bonds),
     Check("corosync-restart-due", WARNING, BOTH, 30, heartbeat.configuration),
+    Check("token-below-bond", WARNING, BOTH, 30, heartbeat.configuration),
     Check("cib-unsaved", WARNING, BOTH, 600, pacemaker.saved_cib),
     Check("disk-filling", WARNING, BOTH, 30, storage.space),
     Check("hidden-files", WARNING, PASSIVE, 30, storage.mount_point),
@@ -167,6 +168,7 @@ CHECKS = (
     # A site may have chosen these, so they must not keep its status at WARNING.
     Check("single-path", WARNING, BOTH, By.VERIFY, storage.paths),
     Check("paths-unwatched", WARNING, BOTH, By.VERIFY, storage.watched),
+    Check("bond-unwatched", WARNING, BOTH, By.VERIFY, heartbeat.bond_monitoring),
     Check("delay-below-pill", WARNING, ACTIVE, By.VERIFY, sbd.safety),
     Check("operation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),
     Check("reservation-below-path", WARNING, BOTH, By.VERIFY, storage.patience),

@@ -319,6 +319,15 @@ def bond(host, name="vec1", mode="active-backup 1", arp_interval=200, second=("0
             host.write(f"net/{port}/{file}", f"{text}\n")
 
 
+def with_one_bond(host, links=("vec1", "vec2"), **options):
+    """Put heartbeat links on VLANs of the site's own bond0. The running Corosync has a token of 3000 ms."""
+    lacp = {"mode": "802.3ad 4", "lacp_rate": "fast 1", "arp_interval": 0, "miimon": 100, "downdelay": 0}
+    for file, text in (lacp | options).items():
+        host.write(f"net/bond0/bonding/{file}", f"{text}\n")
+    for link in links:
+        host.link(f"net/{link}/lower_bond0", "net/bond0")
+
+
 def lose_vote(host):
     host.append("corosync.conf", "quorum {\n  device {\n    net {\n      host: 10.20.0.30\n    }\n  }\n}\n")
     host.answers |= {"corosync-quorumtool": NO_VOTE, "-m icmap": (1, ""), "pgrep": (1, "")}
@@ -452,6 +461,8 @@ HARMS = (
     Harm("corosync-restart-due", "needs a restart on both nodes for totem.interface",
          lambda host: host.write("corosync.conf", host.of_corosync("pair.conf").replace("5406", "6000"))),
     Harm("bond-cable-lost", "eth1 of the bond vec1 has no link", bond),
+    Harm("token-below-bond", "802.3ad bond bond0 takes up to 3500 ms", with_one_bond),
+    Harm("bond-unwatched", "takes 90 s", lambda host: with_one_bond(host, lacp_rate="slow 0")),
     Harm("cib-unsaved", "is older", lambda host: host.cib.set("epoch", "9999")),
     Harm("one-fencing-level", "only BMCs fence"),
     *map(of_bmc, ("bmc-login", "bmc-of-another", "bmc-address", "bmc-password-changing")),

@@ -19,6 +19,7 @@ from harms import (
     lose_gateway,
     outgrow,
     with_certificate,
+    with_one_bond,
     with_option,
     with_sbd,
     with_slow_paths,
@@ -379,6 +380,47 @@ def test_a_bond_lacks_a_cable_only_where_it_should_have_one(passive, how, is_los
     bond(passive, **how)
     passive.link("net/vec0/lower_bond0", "net/bond0")
     assert codes(passive.unfit(network)) == ["bond-cable-lost"] * is_lost
+
+
+@pytest.mark.parametrize(
+    ("how", "found"),
+    [
+        ({"links": ["vec1"]}, []),
+        ({"mode": "active-backup 1"}, ["bond-unwatched"]),
+        ({"mode": "active-backup 1", "arp_interval": 200}, []),
+        ({"mode": "active-backup 1", "arp_interval": 200, "arp_missed_max": 9}, ["token-below-bond"]),
+        ({"mode": ""}, ["check-failed"] * 2),
+    ],
+    ids=["an independent link", "only miimon", "arp", "patient arp", "unreadable"],
+)
+def test_a_bond_under_the_whole_heartbeat_is_judged_by_its_real_timers(passive, how, found):
+    with_one_bond(passive, **how)
+    assert codes(passive.unfit(heartbeat)) == found
+
+
+def test_a_token_below_the_bond_is_reported_until_corosync_has_reloaded_and_costs_no_query(active):
+    with_one_bond(active)
+    active.start().watch(35)
+    active.ran.clear()
+    active.watch(65)
+    assert "#token-below-bond" in active.line() and "icmap" not in str(active.ran)
+    active.write("corosync.conf", active.of_corosync("pair.conf").replace("token: 3000", "token: 6500"))
+    active.watch(35)
+    assert "#token-below-bond" in active.line()
+    active.answers["-m icmap"] = active.answers["-m icmap"].replace(
+        "token (u32) = 3000", "token (u32) = 6500"
+    )
+    active.watch(35)
+    assert "#token-below-bond" not in active.line()
+
+
+def test_a_token_below_the_sites_own_bond_is_refused_only_before_the_build(passive):
+    with_one_bond(passive)
+    site = {**passive.document, "heartbeat": {**passive.document["heartbeat"], "manage": False}}
+    assert fresh.refusals(passive.run_all, site) == []
+    passive.remove("cib.xml")
+    (one,) = fresh.refusals(passive.run_all, site)
+    assert "`token: 4500`" in one["remedy"]
 
 
 def test_the_buffer_pool_is_too_small_only_at_its_default_and_beside_unused_memory(active):
