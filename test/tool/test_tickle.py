@@ -16,7 +16,7 @@ import relay_pair
 from relay_pair import Host
 from scenario.wait import until
 
-from hadb_core.monitor import clients, netlink, packets, relay, vips
+from hadb_core.monitor import clients, netlink, packets, relay, tickle, vips
 from hadb_core.monitor.relay import Relay, successors
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
@@ -58,7 +58,7 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
         until(lambda: new.does(packets.neighbours, "eth0", [address]), 30, "the link is not back")
         assert select.select([waiting], [], [], 0.5)[0] == [], "it has noticed by itself"
         until(
-            lambda: new.does(packets.tickle, known, 0) or select.select([waiting], [], [], 0.6)[0],
+            lambda: new.does(tickle.reset, {known}) or select.select([waiting], [], [], 0.6)[0],
             30,
             "it hangs",
         )

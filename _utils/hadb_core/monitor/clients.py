@@ -21,7 +21,7 @@ from hadb_core import files, untrusted
 from hadb_core.effects import attributes
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
-from hadb_core.monitor import netlink, packets
+from hadb_core.monitor import netlink, tickle
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
 from hadb_core.monitor.relay import Relay, successors
@@ -34,7 +34,7 @@ _UNHEARD = 25  # s
 _IDLE_INTERVAL = 0.25  # s between two looks for a server
 _INTERVAL = 1.0  # s between two looks at its connections
 _WRITE_INTERVAL = 2  # s between two writes that only show that the volume takes them
-# Seconds after the server's start. Linux answers two such ACKs a second; an ARP cache may be stale for a minute.
+# Seconds after the server's start. Linux answers two tickles a second; an ARP cache may be stale for a minute.
 _ROUNDS = (0, 0.6, 1.2, 2, 4, 8, 15, 30, 45, 60)
 _INHERITED = 15  # s for which those of the node before stay listed: this one may be lost too
 _LARGEST_LIST = 1 << 24  # bytes; 100,000 connections are the server's own limit
@@ -140,9 +140,7 @@ class Clients:
             asked_at, live = time.monotonic(), self._ours(netlink.connections())
             if rounds and time.monotonic() >= began + rounds[0]:
                 rounds.pop(0)
-                for connection in left - live:
-                    with contextlib.suppress(OSError):
-                        packets.tickle(connection, len(rounds) % 2 << 31)
+                tickle.reset(left - live)
             self._list(asked_at, live | left if asked_at < began + _INHERITED else live)
             next_round = began + rounds[0] - time.monotonic() if rounds else _INTERVAL
             time.sleep(min(_INTERVAL, max(_IDLE_INTERVAL, next_round)))

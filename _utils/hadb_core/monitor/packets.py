@@ -1,4 +1,4 @@
-"""The packets that the monitor sends itself: questions to neighbours, and tickle ACKs."""
+"""The packets that the monitor sends itself: questions to neighbours."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from typing import NamedTuple
 _ARP, _REQUEST, _REPLY = 0x0806, 1, 2
 _ARP_PACKET = struct.Struct("!HHBBH6s4s6s4s")
 _SOLICITATION, _ADVERTISEMENT = 135, 136
-_ACK = 0x10
 _ANSWER = 0.5  # s
 
 
@@ -24,21 +23,6 @@ class Connection(NamedTuple):
     port: int
     client: str
     client_port: int
-
-
-def tickle(connection: Connection, sequence: int) -> None:
-    """Send a client an ACK that does not fit. It answers with one that does, and this kernel resets that.
-
-    Raises OSError where the VIP is not on this node.
-    """
-    ends = [ipaddress.ip_address(one) for one in (connection.vip, connection.client)]
-    header = struct.pack("!HHIIBBH", connection.port, connection.client_port, sequence, 0, 5 << 4, _ACK, 1024)
-    summed = ends[0].packed + ends[1].packed + struct.pack("!HH", socket.IPPROTO_TCP, 20) + header
-    checksum = -int.from_bytes(summed, "big") % 0xFFFF
-    family = socket.AF_INET6 if ends[0].version == 6 else socket.AF_INET
-    with socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_TCP) as raw:
-        raw.bind((connection.vip, 0))
-        raw.sendto(header + struct.pack("!HH", checksum, 0), socket.MSG_DONTWAIT, (connection.client, 0))
 
 
 def neighbours(nic: str, addresses: Collection[str], source: str = "") -> dict[str, str]:

@@ -30,11 +30,12 @@ _FIND_TCP = (
 
 
 class Segment(NamedTuple):
-    """Both ends, each as address and port, and the beginning of the payload."""
+    """Both ends, each as address and port, the beginning of the payload, and the ACK number."""
 
     source: tuple[str, int]
     destination: tuple[str, int]
     payload: bytes
+    acknowledged: int
 
 
 def opened(traffic: int, program: Sequence[bpf.Instruction]) -> socket.socket:
@@ -72,5 +73,7 @@ def _parsed(packet: bytes) -> Segment:
     else:
         family, addresses, tcp = socket.AF_INET6, (packet[8:24], packet[24:40]), packet[_IPV6_HEADER:]
     source, destination = (socket.inet_ntop(family, one) for one in addresses)
-    source_port, destination_port, offset = struct.unpack_from("!HH8xB", tcp)
-    return Segment((source, source_port), (destination, destination_port), tcp[(offset >> 4) * 4 :])
+    source_port, destination_port, acknowledged, offset = struct.unpack_from("!HH4xIB", tcp)
+    return Segment(
+        (source, source_port), (destination, destination_port), tcp[(offset >> 4) * 4 :], acknowledged
+    )
