@@ -12,6 +12,7 @@ from scenario.wait import until
 from hadb_core.monitor.relay import Relay
 
 VIPS = ("192.0.2.50", "2001:db8::50")
+NICS = ("hb1", "hb2")
 _NEW_NETWORK = 0x40000000
 
 
@@ -49,7 +50,7 @@ def links(own: int, peer: int) -> list[list]:
 
 
 def started(host: Host, own: int, peer: int) -> Relay:
-    relay = Relay(VIPS, links(own, peer))
+    relay = Relay(VIPS, NICS, links(own, peer))
     host.does(threading.Thread(target=relay.run, daemon=True).start)
-    until(lambda: not relay._unopened, 30, "the relay does not open its links", 0.01)
+    until(lambda: len(relay._links) == len(NICS), 30, "the relay does not open its links", 0.01)
     return relay

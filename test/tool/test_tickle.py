@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -97,7 +98,9 @@ def test_the_peer_hears_of_connections_to_a_vip_over_either_link_and_behind_a_fi
     active.ip(f"link set {cut} down")
     peer, heard = relay_pair.started(passive, 2, 1), set()
     active.does(
-        threading.Thread(target=Relay(relay_pair.VIPS, relay_pair.links(1, 2)).run, daemon=True).start
+        threading.Thread(
+            target=Relay(relay_pair.VIPS, relay_pair.NICS, relay_pair.links(1, 2)).run, daemon=True
+        ).start
     )
     until(lambda: peer.heard_at > 0, 30, "the relays do not meet")
     with active.does(lambda: socket.create_server(("", 3307), family=socket.AF_INET6, dualstack_ipv6=True)):
@@ -128,6 +131,49 @@ def test_a_node_that_has_rebooted_is_told_its_own_connections_and_its_peer_keeps
     assert peer.take() == left
 
 
+def _say(host: Host, nic: str, link: list, client_port: int) -> packets.Connection:
+    """Send the peer one entry from a link's address, through a NIC."""
+    own, other, port = link
+    entry = packets.Connection(relay_pair.VIPS[0], 3306, "192.0.2.1", client_port)
+    with host.does(relay._opened, nic, own, other, port) as sender:
+        sender.send(relay._HEADER.pack(relay._VERSION, time.monotonic(), 0) + relay._entry(entry))
+    return entry
+
+
+@pytest.mark.parametrize("is_control", [False, True])
+@pytest.mark.parametrize("number", [0, 1], ids=["IPv4", "IPv6"])
+def test_the_relay_does_not_hear_the_peers_address_on_the_client_nic(
+    hosts, number, is_control, monkeypatch
+) -> None:
+    client, active, passive = hosts
+    relay_pair.wire(*hosts)
+    link, gateway = relay_pair.links(2, 1)[number], ("192.0.2.11", "2001:db8::11")[number]
+    for name in ("all", "eth0"):
+        active.does(Path(f"/proc/sys/net/ipv4/conf/{name}/rp_filter").write_text, "0")
+    client.ip(f"address add {link[0]} dev eth0" + " nodad" * number, f"route add {link[1]} via {gateway}")
+    until(lambda: client.does(packets.neighbours, "eth0", [gateway]), 30, "the client network is not up")
+    if is_control:
+        monkeypatch.setattr(relay, "_bind_to", lambda *_: None)
+    own = relay_pair.started(active, 1, 2)
+    stray = _say(client, "eth0", link, 40000)
+    until(
+        lambda: _say(passive, relay_pair.NICS[number], link, 40001) in own.peek(), 30, "the peer is not heard"
+    )
+    assert (stray in own.peek()) == is_control
+
+
+@pytest.mark.parametrize("number", [0, 1], ids=["IPv4", "IPv6"])
+def test_the_relay_hears_and_speaks_on_a_nic_that_was_deleted_and_made_again(hosts, number) -> None:
+    _, active, passive = hosts
+    relay_pair.wire(*hosts)
+    both = relay_pair.started(active, 1, 2), relay_pair.started(passive, 2, 1)
+    active.ip("link delete eth0", "link delete hb1", "link delete hb2")
+    relay_pair.wire(*hosts)
+    active.ip(f"link delete {relay_pair.NICS[1 - number]}")
+    since = time.monotonic()
+    until(lambda: all(one.heard_at > since + 1 for one in both), 30, "the relays do not meet again")
+
+
 def test_a_client_that_waits_for_a_starting_server_is_listed_beside_those_of_the_node_before(
     hosts, tmp_path, monkeypatch
 ) -> None:
@@ -136,7 +182,9 @@ def test_a_client_that_waits_for_a_starting_server_is_listed_beside_those_of_the
     service, file = (relay_pair.VIPS[0], 3306), tmp_path / ".hadb-clients"
     earlier = packets.Connection(*service, "192.0.2.2", 40000)
     file.write_text(clients.packed([earlier]))
-    node = SimpleNamespace(mount_point=tmp_path, vips={"nova": (service[0], "eth0")}, relay=[], now=0)
+    node = SimpleNamespace(
+        mount_point=tmp_path, vips={"nova": (service[0], "eth0")}, links=[], relay=[], now=0
+    )
     node.server, node.is_mounted = lambda: 0, lambda: True
     monkeypatch.setattr(clients.instance, "holder", os.getpid)
     watched = clients.Clients(node)

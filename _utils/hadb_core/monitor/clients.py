@@ -24,7 +24,7 @@ from hadb_core.findings import Finding, finding
 from hadb_core.monitor import netlink, tickle
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
-from hadb_core.monitor.relay import Relay, successors
+from hadb_core.monitor.relay import Relay, is_valid, successors
 from hadb_core.notices import TOLD
 from hadb_core.port import instance, sockets
 
@@ -46,7 +46,7 @@ class Clients:
     def __init__(self, node: Node) -> None:
         self._node, self._file = node, Path(node.mount_point, ".hadb-clients")
         self._vips = {str(ipaddress.ip_address(address)) for address, _ in node.vips.values()}
-        self.relay = Relay(self._vips, node.relay)
+        self.relay = Relay(self._vips, node.links, node.relay)
         # When the kernel was asked, and what is to be on the volume.
         self._known: tuple[float, frozenset[Connection]] | None = None
         self._saved: frozenset[Connection] = frozenset()
@@ -166,19 +166,10 @@ def packed(some: Collection[Connection]) -> str:
 
 
 def unpacked(word: str) -> frozenset[Connection]:
-    """Return what :func:`packed` was given, and nothing for other text: the server's account can write it."""
+    """Return the valid entries of what :func:`packed` has returned. The server's account can write any text there."""
     try:
         listed = json.loads(zlib.decompressobj().decompress(base64.b64decode(word), _LARGEST_LIST))
-        return frozenset(_checked(Connection(*one)) for one in listed)
+        entries = [one for one in listed if isinstance(one, list) and len(one) == len(Connection._fields)]
     except (ValueError, TypeError, RecursionError, zlib.error):
         return frozenset()
-
-
-def _checked(one: Connection) -> Connection:
-    if [type(part) for part in one] != [str, int, str, int] or not all(
-        0 <= port < 1 << 16 for port in (one.port, one.client_port)
-    ):
-        raise ValueError(one)
-    if ipaddress.ip_address(one.vip).version != ipaddress.ip_address(one.client).version:
-        raise ValueError(one)
-    return one
+    return frozenset(filter(is_valid, map(Connection._make, entries)))

@@ -8,6 +8,7 @@ The two words of ``last_resort`` travel the same way.
 from __future__ import annotations
 
 import contextlib
+import ipaddress
 import math
 import queue
 import select
@@ -15,7 +16,7 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 
 from hadb_core.monitor.packets import Connection
 from hadb_core.port import bpf, sockets, tap
@@ -35,7 +36,8 @@ _ENTRY = struct.Struct("!16sH16sH")
 _IN_A_DATAGRAM = 32  # entries, for IPv6's smallest MTU
 _REST = 0.001  # s after each turn, so that a flood leaves the monitor's other threads their time
 _IN_A_TURN = 4  # datagrams that are read from one link
-_GREETING = 10  # s between two datagrams at most; Linux's firewall forgets a flow after 30
+_GREETING = 1  # s between two datagrams at most, and between two checks of the links
+_LATE = 10  # s by which a datagram on one link may lag behind one on another
 _HANDSHAKE = 1.0  # s from a SYN until its connection is surely in the kernel's table
 # Linux gives a client's next connection to a service a port that is 2 to 16 higher. This covers three at least.
 _NEXT_PORTS = range(2, 50, 2)
@@ -45,20 +47,24 @@ _MOST = 1 << 14  # connections that are kept, whatever is sent
 class Relay:
     """Both directions, in the thread of :meth:`run`.
 
-    links
-        For each: this node's address, the peer's, and the port of both.
+    nics, links
+        For each link: its NIC or bond; this node's address, the peer's, and the port of both.
     saved_at, heard_at
         When the list on the volume was made, 0 unless this node keeps it; when the peer last sent anything.
     told
         For :data:`REQUEST` and :data:`CONSENT`, the numbers of one that the peer has sent and nobody has taken.
     """
 
-    def __init__(self, vips: Collection[str], links: Sequence[Sequence[str | int]]) -> None:
+    def __init__(
+        self, vips: Collection[str], nics: Sequence[str], links: Sequence[Sequence[str | int]]
+    ) -> None:
         self.saved_at, self.heard_at = 0.0, -math.inf
         self.told = {word: queue.Queue[tuple[float, float]](1) for word in (REQUEST, CONSENT)}
         self._vips = vips
-        self._unopened = [(str(own), str(peer), int(port)) for own, peer, port in links]
-        self._links: list[socket.socket] = []
+        self._wanted = [
+            (nic, str(own), str(peer), int(port)) for nic, (own, peer, port) in zip(nics, links, strict=False)
+        ]
+        self._links: dict[str, socket.socket] = {}
         self._young: dict[bytes, float] = {}
         self._peer_uptime = 0.0
         self._lock = threading.Lock()
@@ -66,13 +72,13 @@ class Relay:
     def peek(self) -> list[Connection]:
         """Return the peer's young connections, the oldest first."""
         with self._lock:
-            return list(_connections(self._young))
+            return list(map(_connection, self._young))
 
     def take(self) -> list[Connection]:
         """Return the peer's young connections, the oldest first, and forget them."""
         with self._lock:
             young, self._young = self._young, {}
-        return list(_connections(young))
+        return list(map(_connection, young))
 
     def tell(self, word: bytes, first: float, second: float) -> None:
         """Send :data:`REQUEST` or :data:`CONSENT`."""
@@ -86,8 +92,9 @@ class Relay:
             if time.monotonic() >= greet_at:
                 self._open_links()
                 self._send([])
-                greet_at = time.monotonic() + (1 if self._unopened else _GREETING)
-            for ready in select.select([*taps, *self._links], [], [], max(0, greet_at - time.monotonic()))[0]:
+                greet_at = time.monotonic() + _GREETING
+            sources = [*taps, *self._links.values()]
+            for ready in select.select(sources, [], [], max(0, greet_at - time.monotonic()))[0]:
                 if ready in taps:
                     self._pass_on(ready)
                 else:
@@ -95,18 +102,14 @@ class Relay:
             time.sleep(_REST)
 
     def _open_links(self) -> None:
-        """Open those that have got their address. Connected, a socket takes datagrams only from the peer."""
-        for own, peer, port in list(self._unopened):
-            link = socket.socket(socket.AF_INET6 if ":" in own else socket.AF_INET, socket.SOCK_DGRAM)
-            try:
-                link.bind((own, port))
-                link.connect((peer, port))
-            except OSError:
-                link.close()
-                continue
-            link.setblocking(False)
-            self._links.append(link)
-            self._unopened.remove((own, peer, port))
+        """Open those that have got their NIC and address, and bind the others to their NIC again."""
+        for nic, own, peer, port in self._wanted:
+            with contextlib.suppress(OSError):
+                if own in self._links:
+                    # The kernel keeps the NIC's index, and one that was deleted and made again has another.
+                    _bind_to(self._links[own], nic)
+                else:
+                    self._links[own] = _opened(nic, own, peer, port)
 
     def _pass_on(self, syns: socket.socket) -> None:
         ours = (one for one in tap.segments(syns, _IN_A_DATAGRAM) if one.destination[0] in self._vips)
@@ -117,27 +120,38 @@ class Relay:
         self._send_datagram(_HEADER.pack(_VERSION, time.monotonic(), self.saved_at) + b"".join(entries))
 
     def _send_datagram(self, datagram: bytes) -> None:
-        for link in self._links:
+        # The relay's thread may open a link while another one sends.
+        for link in list(self._links.values()):
             # A cable may be cut, or the peer down.
             with contextlib.suppress(OSError):
                 link.send(datagram)
 
     def _receive(self, link: socket.socket) -> None:
-        with contextlib.suppress(OSError, struct.error):
+        with contextlib.suppress(OSError):
             for _ in range(_IN_A_TURN):
-                datagram = link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size)
-                version, sent_at, saved_at = _HEADER.unpack_from(datagram)
-                entries = [one for (one,) in struct.iter_unpack(f"{_ENTRY.size}s", datagram[_HEADER.size :])]
-                if version in self.told:
-                    with contextlib.suppress(queue.Full):
-                        self.told[version].put_nowait((sent_at, saved_at))
-                if version != _VERSION:
-                    continue
-                if _has_rebooted(self._peer_uptime, sent_at):
-                    self._tell_back()
-                self.heard_at, self._peer_uptime = time.monotonic(), sent_at
-                with self._lock:
-                    remember(self._young, entries, sent_at, saved_at)
+                self.hear(link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size))
+
+    def hear(self, datagram: bytes) -> None:
+        """Take in a datagram from the peer's address. It may hold any bytes."""
+        if len(datagram) < _HEADER.size:
+            return
+        version, sent_at, saved_at = _HEADER.unpack_from(datagram)
+        if version in self.told:
+            with contextlib.suppress(queue.Full):
+                self.told[version].put_nowait((sent_at, saved_at))
+        # Entries dated NaN would never expire, and a list from the future would expire them all.
+        if version != _VERSION or not 0 <= saved_at <= sent_at < math.inf:
+            return
+        starts = range(_HEADER.size, len(datagram) - _ENTRY.size + 1, _ENTRY.size)
+        entries = [datagram[start : start + _ENTRY.size] for start in starts]
+        valid = [
+            entry for entry in entries if (one := _connection(entry)).vip in self._vips and is_valid(one)
+        ]
+        if _has_rebooted(self._peer_uptime, sent_at):
+            self._tell_back()
+        self.heard_at, self._peer_uptime = time.monotonic(), sent_at
+        with self._lock:
+            remember(self._young, valid, sent_at, saved_at)
 
     def _tell_back(self) -> None:
         """Send the peer its own connections, and keep them: either node may start the next server."""
@@ -148,9 +162,41 @@ class Relay:
             time.sleep(_REST)
 
 
+def _opened(nic: str, own: str, peer: str, port: int) -> socket.socket:
+    """Return a socket that takes datagrams only from the peer's address, and only on one NIC."""
+    link = socket.socket(socket.AF_INET6 if ":" in own else socket.AF_INET, socket.SOCK_DGRAM)
+    try:
+        _bind_to(link, nic)
+        link.bind((own, port))
+        link.connect((peer, port))
+    except OSError:
+        link.close()
+        raise
+    link.setblocking(False)
+    return link
+
+
+def _bind_to(link: socket.socket, nic: str) -> None:
+    link.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, nic.encode())
+
+
+def is_valid(one: Connection) -> bool:
+    """Return whether untrusted values can be a TCP connection, spelled as the kernel reports one."""
+    if [type(part) for part in one] != [str, int, str, int]:
+        return False
+    try:
+        vip, client = ipaddress.ip_address(one.vip), ipaddress.ip_address(one.client)
+        is_canonical = all(sockets.canonical(address) == address for address in (one.vip, one.client))
+    except (ValueError, OSError):
+        return False
+    is_host = not (client.is_multicast or client.is_unspecified)
+    has_ports = all(0 < port < 1 << 16 for port in (one.port, one.client_port))
+    return is_canonical and vip.version == client.version and is_host and has_ports
+
+
 def _has_rebooted(before: float, now: float) -> bool:
     """Return whether the peer's clock has begun anew. A small step back is a datagram from the slower link."""
-    return before > now + _GREETING
+    return before > now + _LATE
 
 
 def remember(young: dict[bytes, float], entries: Sequence[bytes], sent_at: float, saved_at: float) -> None:
@@ -186,7 +232,7 @@ def _entry(one: Connection) -> bytes:
     return _ENTRY.pack(vip, one.port, client, one.client_port)
 
 
-def _connections(entries: Collection[bytes]) -> Iterator[Connection]:
-    for own, port, other, client_port in map(_ENTRY.unpack, entries):
-        vip, client = (sockets.canonical(socket.inet_ntop(socket.AF_INET6, one)) for one in (own, other))
-        yield Connection(vip, port, client, client_port)
+def _connection(entry: bytes) -> Connection:
+    own, port, other, client_port = _ENTRY.unpack(entry)
+    vip, client = (sockets.canonical(socket.inet_ntop(socket.AF_INET6, one)) for one in (own, other))
+    return Connection(vip, port, client, client_port)

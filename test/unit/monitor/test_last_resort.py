@@ -20,8 +20,8 @@ class Side:
     def __init__(self, node, link):
         self.node, self.link = node, link
         self.disks = SimpleNamespace(stalled=0, is_hopeless=lambda: True)
-        self.relay = relay.Relay([], [])
-        self.relay._links = [link]
+        self.relay = relay.Relay([], [], [])
+        self.relay._links = {"own": link}
         self.resort = last_resort.LastResort(node, self.disks, self.relay)
 
     def tick(self, is_stalled):
