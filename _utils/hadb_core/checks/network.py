@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import ipaddress
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -29,6 +31,16 @@ def interfaces(node: Node) -> Iterator[Finding]:
             yield finding("network-lost", f"IPv6 is disabled on {nic}, which has to take a VIP", remedy)
 
 
+def sources(node: Node) -> Iterator[Finding]:
+    """The kernel chooses no VIP as the source of this node's own connections."""
+    for vip, nic in sorted((str(ipaddress.ip_address(address)), nic) for address, nic in node.vips.values()):
+        own = ipaddress.ip_address(vip)
+        # Several hosts near the VIP, because some of them may be addresses of this node.
+        if any(_source_for(str(type(own)(int(own) ^ 1 << bit))) == vip for bit in range(8)):
+            found = f"this node's own connections start from the VIP {vip}, and would hang when it moves"
+            yield finding("vip-is-source", found, f"give {nic} an address of its own in that subnet")
+
+
 def bonds(node: Node) -> Iterator[Finding]:
     """Each bond under the heartbeat or a VIP has all its cables."""
     for bond in sorted({bond for nic in (*node.links, *node.nics) for bond in _bonds_under(nic)}):
@@ -46,6 +58,15 @@ def attribute(nic: str, name: str) -> str:
     """Return a NIC's file in sysfs; that of the carrier cannot be read while the NIC is down."""
     with contextlib.suppress(OSError):
         return (NICS / nic / name).read_text(encoding="ascii").strip()
+    return ""
+
+
+def _source_for(host: str) -> str:
+    """Return the address from which this node would reach a host. Connecting a UDP socket sends nothing."""
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    with contextlib.suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
+        probe.connect((host, 9))
+        return str(probe.getsockname()[0])
     return ""
 
 
