@@ -14,10 +14,9 @@ import sys
 from collections.abc import Collection, Iterable
 from concurrent.futures import ThreadPoolExecutor
 
-from hadb_core.checks.network import attribute
 from hadb_core.effects import attributes
 from hadb_core.errors import HadbError
-from hadb_core.monitor import netlink, network, node, packets, reach
+from hadb_core.monitor import bridge, netlink, network, node, packets, reach
 
 SERVES, ANSWERS, SILENT = "serves", "answers", "silent"
 # Each round takes half a second at most. With the monitor's packets that stays below a switch's limit of 15 a second.
@@ -40,18 +39,22 @@ def look(here: node.Node, for_peer: bool) -> tuple[str, str]:
 
 def _ask(segment: network.Segment, for_peer: bool) -> tuple[str, Collection[str]]:
     """Return the state of one client network, and the peer's VIPs that answer in it."""
-    if attribute(segment.nic, "carrier") != "1":
+    if not bridge.has_carrier(segment.nic):
         return reach.LOST, ()
     on_nic = netlink.addresses(segment.nic)
     witnesses, others = segment.known_hosts(on_nic)
     hosts = itertools.cycle([*witnesses, *others])
     vips = {vip for vip in segment.vips[:1] if for_peer and vip not in on_nic}
     source = next((one for one in on_nic if ":" not in one), "")
-    answers: set[str] = set()
+    answers: dict[str, str] = {}
+    guests: set[str] = set()
     for _ in range(_ROUNDS):
-        asked = () if answers else itertools.islice(hosts, _HOSTS_PER_ROUND)
-        answers.update(packets.neighbours(segment.nic, {*asked, *vips} - answers, source))
-    return reach.OK if answers else reach.LOST if witnesses else reach.UNKNOWN, vips & answers
+        asked = () if answers.keys() - guests else itertools.islice(hosts, _HOSTS_PER_ROUND)
+        answers |= packets.neighbours(segment.nic, {*asked, *vips} - answers.keys(), source)
+        local = bridge.guests(segment.nic)
+        guests = {host for host, mac in answers.items() if mac in local}
+    state = reach.OK if answers.keys() - guests else reach.LOST if set(witnesses) - guests else reach.UNKNOWN
+    return state, vips & answers.keys()
 
 
 def _greets(vips: Iterable[str], port: int) -> bool:

@@ -1,4 +1,4 @@
-"""Asking the kernel for addresses and connections, without a program and without all of ``/proc/net/tcp``.
+"""Asking the kernel for addresses, links and connections, without a program and without all of ``/proc/net/tcp``.
 
 See netlink(7), rtnetlink(7) and sock_diag(7).
 """
@@ -17,7 +17,11 @@ from hadb_core.monitor.packets import Connection
 _HEADER = struct.Struct("=IHHII")
 _ERROR, _DONE = 2, 3
 _DUMP_REQUEST = 0x301
-_RTM_GETADDR = 22
+_RTM_GETLINK, _RTM_GETADDR, _RTM_GETNEIGH = 18, 22, 30
+_LINK_MESSAGE_SIZE = 16
+_IFLA_IFNAME, _IFLA_LINKINFO, _IFLA_INFO_KIND = 3, 18, 1
+_NEIGHBOUR_MESSAGE = struct.Struct("=B3xI4x")
+_NDA_LLADDR = 2
 _ADDRESS_MESSAGE = struct.Struct("=BBBBI")
 _ATTRIBUTE = struct.Struct("=HH")
 _IFA_ADDRESS, _IFA_LOCAL = 1, 2
@@ -41,6 +45,21 @@ def addresses(nic: str) -> list[str]:
             values = dict(_attributes(message[_ADDRESS_MESSAGE.size :]))
             found.append(str(ipaddress.ip_address(values.get(_IFA_LOCAL) or values[_IFA_ADDRESS])))
     return found
+
+
+def kinds() -> Iterator[tuple[str, str]]:
+    """Yield each NIC's name and kind, such as ``veth``; that of hardware is empty."""
+    for message in _dump(socket.NETLINK_ROUTE, _RTM_GETLINK, bytes(_LINK_MESSAGE_SIZE)):
+        values = dict(_attributes(message[_LINK_MESSAGE_SIZE:]))
+        kind = dict(_attributes(values.get(_IFLA_LINKINFO, b""))).get(_IFLA_INFO_KIND, b"")
+        yield os.fsdecode(values[_IFLA_IFNAME].rstrip(b"\0")), kind.rstrip(b"\0").decode()
+
+
+def bridged() -> Iterator[tuple[str, int]]:
+    """Yield the MAC addresses that bridges know, each with the interface index of its port."""
+    for message in _dump(socket.NETLINK_ROUTE, _RTM_GETNEIGH, _NEIGHBOUR_MESSAGE.pack(socket.AF_BRIDGE, 0)):
+        values = dict(_attributes(message[_NEIGHBOUR_MESSAGE.size :]))
+        yield values.get(_NDA_LLADDR, b"").hex(":"), _NEIGHBOUR_MESSAGE.unpack_from(message)[1]
 
 
 def connections() -> Iterator[Connection]:

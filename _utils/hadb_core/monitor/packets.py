@@ -1,4 +1,4 @@
-"""The packets that the monitor sends itself: questions to neighbours."""
+"""The packets that the monitor sends itself: questions to neighbours, and announcements."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from typing import NamedTuple
 
 _ARP, _REQUEST, _REPLY = 0x0806, 1, 2
 _ARP_PACKET = struct.Struct("!HHBBH6s4s6s4s")
-_SOLICITATION, _ADVERTISEMENT = 135, 136
+_SOLICITATION, _ADVERTISEMENT, _OVERRIDE = 135, 136, 0x20
+_SOURCE_MAC, _TARGET_MAC = 1, 2
+_DISCOVERY_PACKET = struct.Struct("!B3xB3x16sBB6s")
 _ANSWER = 0.5  # s
 
 
@@ -26,19 +28,17 @@ class Connection(NamedTuple):
 
 
 def neighbours(nic: str, addresses: Collection[str], source: str = "") -> dict[str, str]:
-    """Ask for addresses of one family on a link; return those that answer, for IPv4 with their MAC address.
+    """Ask for addresses of one family on a link; return those that answer, with their MAC address.
 
     Hosts answer this whatever their firewall says, and the NIC needs no address of its own.
 
     source
-        The IPv4 address to ask from; without one no neighbour's cache is changed (RFC 5227).
+        The address to ask from. Without one, ARP changes no neighbour's cache (RFC 5227).
     """
     found: dict[str, str] = {}
     with contextlib.suppress(OSError):
-        is_six = any(":" in one for one in addresses)
-        for address, mac in (
-            (_solicit(nic, addresses) if is_six else _arp(nic, addresses, source)) if addresses else ()
-        ):
+        ask = _solicit if any(":" in one for one in addresses) else _arp
+        for address, mac in ask(nic, addresses, source) if addresses else ():
             if address in addresses:
                 found[address] = mac
             if len(found) == len(addresses):
@@ -46,7 +46,22 @@ def neighbours(nic: str, addresses: Collection[str], source: str = "") -> dict[s
     return found
 
 
-def _arp(nic: str, addresses: Collection[str], source: str) -> Iterator[tuple[str, str]]:
+def announce(nic: str, vip: str) -> None:
+    """Tell a whole link that a VIP is here: by gratuitous ARP, or an unsolicited neighbour advertisement."""
+    with contextlib.suppress(OSError):
+        if ":" in vip:
+            with _discovery_socket(nic, vip) as link:
+                target = ipaddress.IPv6Address(vip).packed
+                packet = _DISCOVERY_PACKET.pack(_ADVERTISEMENT, _OVERRIDE, target, _TARGET_MAC, 1, _mac(nic))
+                link.sendto(packet, socket.MSG_DONTWAIT, ("ff02::1", 0, 0, socket.if_nametoindex(nic)))
+        else:
+            with _arp_requests(nic, [vip], vip):
+                pass
+
+
+@contextlib.contextmanager
+def _arp_requests(nic: str, addresses: Collection[str], source: str) -> Iterator[socket.socket]:
+    """Send a request for each address, and give the socket that gets the replies."""
     with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, 0) as link:
         link.bind((nic, _ARP))
         sender = link.getsockname()[4], socket.inet_aton(source or "0.0.0.0")
@@ -55,26 +70,46 @@ def _arp(nic: str, addresses: Collection[str], source: str) -> Iterator[tuple[st
                 1, 0x0800, 6, 4, _REQUEST, *sender, bytes(6), socket.inet_aton(address)
             )
             link.sendto(request, socket.MSG_DONTWAIT, (nic, _ARP, 0, 0, b"\xff" * 6))
+        yield link
+
+
+def _arp(nic: str, addresses: Collection[str], source: str) -> Iterator[tuple[str, str]]:
+    with _arp_requests(nic, addresses, source) as link:
         for packet in _received(link, _ARP_PACKET.size):
             *_, kind, mac, answered, _, _ = _ARP_PACKET.unpack_from(packet)
             if kind == _REPLY:
                 yield socket.inet_ntoa(answered), mac.hex(":")
 
 
-def _solicit(nic: str, addresses: Collection[str]) -> Iterator[tuple[str, str]]:
+def _solicit(nic: str, addresses: Collection[str], source: str) -> Iterator[tuple[str, str]]:
+    with _discovery_socket(nic, source) as link:
+        mac = _mac(nic)
+        for target in (ipaddress.IPv6Address(one).packed for one in addresses):
+            group = f"ff02::1:ff{target[13]:02x}:{target[14:].hex()}"
+            request = _DISCOVERY_PACKET.pack(_SOLICITATION, 0, target, _SOURCE_MAC, 1, mac)
+            link.sendto(request, socket.MSG_DONTWAIT, (group, 0, 0, socket.if_nametoindex(nic)))
+        for packet in _received(link, 24):
+            kind, _, target, option, _, mac = _DISCOVERY_PACKET.unpack_from(packet + bytes(8))
+            if kind == _ADVERTISEMENT:
+                yield str(ipaddress.IPv6Address(target)), mac.hex(":") if option == _TARGET_MAC else ""
+
+
+@contextlib.contextmanager
+def _discovery_socket(nic: str, source: str) -> Iterator[socket.socket]:
     with socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6) as link:
         link.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, nic.encode())
         link.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
-        with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, 0) as card:
-            card.bind((nic, 0))
-            mac = card.getsockname()[4]
-        for target in (ipaddress.IPv6Address(one).packed for one in addresses):
-            group = f"ff02::1:ff{target[13]:02x}:{target[14:].hex()}"
-            request = struct.pack("!B7x16sBB6s", _SOLICITATION, target, 1, 1, mac)
-            link.sendto(request, socket.MSG_DONTWAIT, (group, 0, 0, socket.if_nametoindex(nic)))
-        for packet in _received(link, 24):
-            if packet[0] == _ADVERTISEMENT:
-                yield str(ipaddress.IPv6Address(packet[8:24])), ""
+        # This kernel would log its own advertisement as another host's claim to the address.
+        link.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_LOOP, 0)
+        if ":" in source:
+            link.bind((source, 0))
+        yield link
+
+
+def _mac(nic: str) -> bytes:
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, 0) as card:
+        card.bind((nic, 0))
+        return bytes(card.getsockname()[4])
 
 
 def _received(link: socket.socket, least: int) -> Iterator[bytes]:

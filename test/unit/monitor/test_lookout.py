@@ -2,7 +2,7 @@
 
 import pytest
 
-from hadb_core.monitor import lookout, netlink, network, packets
+from hadb_core.monitor import bridge, lookout, netlink, network, packets
 
 GATEWAY, CLIENT, VIP = "10.0.0.1", "10.0.0.77", "10.0.0.51"
 
@@ -16,7 +16,7 @@ GATEWAY, CLIENT, VIP = "10.0.0.1", "10.0.0.77", "10.0.0.51"
         ({"greets": True}, {GATEWAY, VIP}, ("ok", "serves")),
         ({"greets": True, "own": [VIP]}, {GATEWAY, VIP}, ("ok", "silent")),
         ({}, set(), ("lost", "silent")),
-        ({"carrier": "0"}, {GATEWAY}, ("lost", "silent")),
+        ({"carrier": False}, {GATEWAY}, ("lost", "silent")),
         ({"route": []}, set(), ("unknown", "silent")),
         ({"route": [], "report": f"ok ok - glance={CLIENT}"}, set(), ("lost", "silent")),
     ],
@@ -28,7 +28,8 @@ def test_only_answers_of_this_moment_count(node, cluster, monkeypatch, site, ans
     } | site
     node.run_all, cluster.attributes["hadb-reach", "db1"] = cluster, site.get("report")
     monkeypatch.setattr(network.Segment, "_ip", lambda _, what: kernel[what])
-    monkeypatch.setattr(lookout, "attribute", lambda *_: site.get("carrier", "1"))
+    monkeypatch.setattr(bridge, "has_carrier", lambda _: site.get("carrier", True))
+    monkeypatch.setattr(bridge, "guests", lambda _: set())
     monkeypatch.setattr(lookout, "_greets", lambda *_: site.get("greets"))
     monkeypatch.setattr(netlink, "addresses", lambda _: ["10.0.0.11", *site.get("own", [])])
     monkeypatch.setattr(
