@@ -25,6 +25,7 @@ class Lan:
         monkeypatch.setattr("hadb_core.checks.network.NICS", sysfs)
         monkeypatch.setattr(netlink, "addresses", lambda nic: self.addresses)
         monkeypatch.setattr(packets, "neighbours", self._neighbours)
+        monkeypatch.setattr(packets, "announce", lambda nic, vip: self.sent[-1].append((vip, vip)))
         monkeypatch.setattr(network.Segment, "_ip", self._ip)
         self.restart()
 
@@ -71,6 +72,29 @@ def test_a_node_speaks_for_a_vip_only_while_it_has_it_and_never_in_bursts(lan, n
     lan.addresses, lan.sent = [OWN], []
     lan.after(5)
     assert lan.sources() == {OWN}
+
+
+def test_a_steady_node_announces_each_vip_and_reminds_the_gateway_about_once_a_minute(lan):
+    lan.addresses = [OWN, *VIPS]
+    lan.after(60)
+    lan.sent = []
+    lan.after(600)
+    sent = [packet for look in lan.sent for packet in look]
+    assert all(8 <= sent.count((host, vip)) <= 10 for vip in VIPS for host in (vip, GATEWAY))
+    assert {(host, vip) for host in RACK[:30] for vip in VIPS} <= set(sent)
+    assert max(map(len, lan.sent)) == network.PACKETS_PER_LOOK
+
+
+def test_a_vip_that_another_host_answers_for_is_announced_only_when_that_has_gone(lan):
+    lan.addresses = [OWN, *VIPS]
+    lan.answering.add(VIPS[0])
+    lan.after(60)
+    lan.sent = []
+    lan.after(130)
+    assert lan.sources() & set(VIPS) == {VIPS[1]}
+    lan.answering.remove(VIPS[0])
+    lan.after(20)
+    assert VIPS[0] in lan.sources()
 
 
 def test_a_lost_gateway_is_reported_although_the_rack_answers(lan):
@@ -136,5 +160,5 @@ def test_another_host_at_a_vip_is_named_until_it_is_gone(lan):
         "another host (02:00:00:00:00:01) answers for the VIP 10.0.0.50"
     ]
     lan.answering.remove(VIPS[0])
-    lan.after(2)
+    lan.after(4)
     assert not list(lan.segment.conflicts())
