@@ -117,6 +117,7 @@ CHECKS = (
     Check("off-volume", WARNING, ACTIVE, By.PROBES),
     Check("gateway-lost", WARNING, BOTH, By.PROBES),
     Check("vip-conflict", WARNING, ACTIVE, By.PROBES),
+    Check("vip-is-source", WARNING, ACTIVE, 30, network.sources),
     Check("vip-unreachable", WARNING, PASSIVE, By.PROBES),
     Check("certificate-expired", WARNING, BOTH, 10, server.certificate),
     Check("filesystem-errors", WARNING, ACTIVE, 30, storage.filesystem),

@@ -69,6 +69,7 @@ class Host:
         self.patch, self.home, self.is_active = monkeypatch, home.resolve(), is_active
         self.name, self.other = ("db1", "db2") if is_active else ("db2", "db1")
         self.space, self.bmc_faults, self.ran = [], [], []
+        self.source = "10.20.0.11"
         self.attributes = {
             (notices.SERVICE, self.other): notices.WELL,
             (notices.FITNESS, self.other): notices.FIT,
@@ -299,6 +300,7 @@ class Host:
         self.patch.setattr(places.apparmor, "__defaults__", (self.home / "kernel", ""))
         self.patch.setattr(reports.of_heartbeat, "__defaults__", (notices.OF_COROSYNC,))
         self.patch.setattr(places, "space", lambda _paths: self.space)
+        self.patch.setattr(network, "_source_for", lambda _host: self.source)
         self.patch.setattr(socket, "gethostname", lambda: self.name)
         self.patch.setattr(heartbeat, "VOTE_RETURNS", 0)
         self.patch.setattr(pacemaker, "SAVE_PAUSE", 0)

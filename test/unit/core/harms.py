@@ -361,6 +361,7 @@ HARMS = (
     Harm("gateway-lost", "10.20.0.1 does not answer", later=lose_gateway),
     Harm("network-unsteady", "less than a minute", later=return_lately),
     Harm("vip-conflict", "another host (aa:bb)", later=lambda host: host.segment._rivals.update(vip="aa:bb")),
+    Harm("vip-is-source", "start from the VIP", lambda host: setattr(host, "source", "10.20.0.50")),
     Harm("vip-unreachable", "cannot connect", later=lambda host: host.monitor._vips._failures.update(vip=(0, "no"))),
     Harm("relay-silent", "does not hear of new connections", later=mute_relay),
     Harm("server-silent", "does not answer", later=lambda host: setattr(host, "server_answers", False)),
