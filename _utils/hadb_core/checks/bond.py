@@ -13,7 +13,7 @@ _FIXED_MISSED_MAX = 2  # Linux has the option since 5.17
 
 def under_all(links: Sequence[str]) -> list[Bond]:
     """Return the bonds that carry every one of these interfaces. A link that avoids a bond outlives its failover."""
-    under_each = [set(network._bonds_under(link)) for link in links]
+    under_each = [set(network.bonds_under(link)) for link in links]
     return [_read(name) for name in sorted(set.intersection(*under_each))] if links else []
 
 

@@ -43,7 +43,7 @@ def sources(node: Node) -> Iterator[Finding]:
 
 def bonds(node: Node) -> Iterator[Finding]:
     """Each bond under the heartbeat or a VIP has all its cables."""
-    for bond in sorted({bond for nic in (*node.links, *node.nics) for bond in _bonds_under(nic)}):
+    for bond in sorted({bond for nic in (*node.links, *node.nics) for bond in bonds_under(nic)}):
         ports = attribute(bond, "bonding/slaves").split()
         # A port of the site's own bond that has had no link since the boot may never have had a cable.
         cabled = [port for port in ports if bond in node.links or attribute(port, "carrier_up_count") != "0"]
@@ -70,13 +70,13 @@ def _source_for(host: str) -> str:
     return ""
 
 
-def _bonds_under(nic: str) -> Iterator[str]:
+def bonds_under(nic: str) -> Iterator[str]:
     """Yield the NIC if it is a bond, else the bonds that carry it, as they do a VLAN or a bridge."""
     if (NICS / nic / "bonding").is_dir():
         yield nic
     else:
         for lower in (NICS / nic).glob("lower_*"):
-            yield from _bonds_under(lower.name.removeprefix("lower_"))
+            yield from bonds_under(lower.name.removeprefix("lower_"))
 
 
 def _has_link(bond: str, port: str) -> bool:
