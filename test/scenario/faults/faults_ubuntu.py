@@ -36,8 +36,8 @@ echo 'network: {{version: 2, ethernets: {{vec0: {{addresses: [{address}/24],
   routes: [{{to: {behind}, via: {router}}}]}}}}}}' >/etc/netplan/50-site.yaml
 netplan apply"""
 _NETWORKD = """set -e; {no_ifupdown}
-printf '[Match]\\nName=vec0\\n[Network]\\nAddress={address}/24\\n[Route]\\nDestination={behind}\\nGateway={router}\\n' \\
-  >/etc/systemd/network/50-site.network
+printf '[Match]\\nName=vec0\\n[Network]\\nAddress={address}/24\\n' >/etc/systemd/network/50-site.network
+printf '[Route]\\nDestination={behind}\\nGateway={router}\\n' >>/etc/systemd/network/50-site.network
 systemctl enable --now systemd-networkd"""
 _OF_THE_VENDOR = """defaults {
     user_friendly_names yes
