@@ -59,8 +59,6 @@ def startable(node: Node) -> Iterator[Finding]:
         yield finding(_UNSTARTABLE, f"option file {config} is missing", _APPLY)
         return
     yield from _missing_paths(node)
-    if user["name"] in there["users"]:
-        yield from _closed_directories(node)
     # The server is asked as its own account, and again only after a change, also of its libraries and plugins.
     asked = _identity(program), _identity(config), files.changed(option_trial.PACKAGES)
     if user["name"] in there["users"] and node.notes.accepted != asked:
@@ -68,6 +66,21 @@ def startable(node: Node) -> Iterator[Finding]:
         node.notes.accepted = None if faults else asked
         remedy = "correct the pillar, then run `state.apply hadb` on this node"
         yield from (finding(_UNSTARTABLE, fault, remedy) for fault in faults)
+
+
+def local_directories(node: Node) -> Iterator[Finding]:
+    """The server's account may make its socket, its pid file and its temporary files."""
+    settings, user = _settings(node), node.database["user"]
+    if user["name"] not in accounts.identities(user)["users"]:
+        return
+    # Without a tmpdir the agent gives the server /var/tmp where /tmp is in memory.
+    is_in_memory = (temporary := places.mounted("/tmp")) and temporary.type == "tmpfs"
+    settings.setdefault("tmpdir", "/var/tmp" if is_in_memory and node.agents == "hadb" else "/tmp")
+    uses = db_directories.local(settings, node.mount_point)
+    written = {one.directory for one in uses if one.option in ("socket", "pid_file", "tmpdir")}
+    for path in access.closed(written, user):
+        remedy = f"`ls -ld {path}` there shows owner and mode; undo the chown or chmod"
+        yield finding(_UNSTARTABLE, f"user {user['name']} cannot use the directory {path}", remedy)
 
 
 def apparmor(node: Node) -> Iterator[Finding]:
@@ -194,18 +207,6 @@ def _missing_paths(node: Node) -> Iterator[Finding]:
                 "copy it from the other node" if use.role == db_paths.READ else "`state.apply hadb` there"
             )
             yield finding(_UNSTARTABLE, f"{path} ({use.option}) is missing", remedy)
-
-
-def _closed_directories(node: Node) -> Iterator[Finding]:
-    settings, user = _settings(node), node.database["user"]
-    # Without a tmpdir the agent gives the server /var/tmp where /tmp is in memory.
-    is_in_memory = (temporary := places.mounted("/tmp")) and temporary.type == "tmpfs"
-    settings.setdefault("tmpdir", "/var/tmp" if is_in_memory and node.agents == "hadb" else "/tmp")
-    uses = db_directories.local(settings, node.mount_point)
-    written = {one.directory for one in uses if one.option in ("socket", "pid_file", "tmpdir")}
-    for path in access.closed(written, user):
-        remedy = f"`ls -ld {path}` there shows owner and mode; undo the chown or chmod"
-        yield finding(_UNSTARTABLE, f"user {user['name']} cannot use the directory {path}", remedy)
 
 
 def _refusals(node: Node) -> list[str]:

@@ -100,6 +100,7 @@ CHECKS = (
     Check("agent-missing", ERROR, BOTH, 5, pacemaker.own_agents),
     Check("agent-missing", ERROR, BOTH, By.VERIFY, pacemaker.other_agents),
     Check("server-unstartable", ERROR, BOTH, 5, server.startable),
+    Check("server-unstartable", ERROR, PASSIVE, 30, server.local_directories),
     Check("port-taken", ERROR, PASSIVE, 5, server.port),
     Check("root-read-only", ERROR, BOTH, 5, storage.root_filesystem),
     Check("disk-full", ERROR, BOTH, 5, storage.space),

@@ -47,7 +47,7 @@ DEGRADING = {
 }
 # Rows of both roles, where this harm shows on one: the passive node compares its files, and fences the active one.
 ONLY_ON = {"there is no interface vec0 for the VIPs": PASSIVE, "fence-device": PASSIVE}
-ONLY_ON["file-differs"] = PASSIVE
+ONLY_ON["file-differs"] = ONLY_ON["cannot use the directory"] = PASSIVE
 # Verify has a proof for these, under that proof's code.
 PROOFS = {"node-outdated": "cluster", "fence-device": "fencing"}
 # Errors that verify only warns of: somebody wants a standby, and the others end by themselves or with the upgrade.
