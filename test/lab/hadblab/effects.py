@@ -12,7 +12,21 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from hadblab import addresses, bmc, chassis, container, events, kernel, network, power, router, seed, share, ssh, uml
+from hadblab import (
+    addresses,
+    bmc,
+    chassis,
+    container,
+    events,
+    kernel,
+    network,
+    power,
+    router,
+    seed,
+    share,
+    ssh,
+    uml,
+)
 from hadblab.errors import LabError
 from hadblab.kernel import Kernel
 from hadblab.plan import Found
