@@ -10,7 +10,7 @@ from hadb_core.checks.node import Node
 from hadb_core.effects import block
 from hadb_core.findings import Finding, finding
 from hadb_core.process import ANY_ANSWER, run
-from hadb_core.storage import lvm_report
+from hadb_core.storage import lvm_report, storage_ready
 
 FILESYSTEMS = Path("/proc/filesystems")
 _CODE = "volume-untakeable"
@@ -42,7 +42,7 @@ def rehearsal(node: Node) -> Iterator[Finding]:
     if ours != node.name:
         found = f"LVM's system ID is '{ours}' instead of {node.name}"
         yield finding(_CODE, found, "`state.apply hadb.storage` there restores /etc/lvm/lvmlocal.conf")
-    elif _has_all_luns(node):
+    elif storage_ready.all_alive(node.luns, block.paths(node.run_all, node.luns)):
         argv = ["vgchange", "--test", "--yes", "--config", f'local/extra_system_ids=["{node.other}"]']
         tried = run(
             node.run_all,
@@ -57,9 +57,3 @@ def rehearsal(node: Node) -> Iterator[Finding]:
             yield finding(
                 _CODE, f"LVM would not hand {vg} over: {why}", "correct that in /etc/lvm/lvm.conf there"
             )
-
-
-def _has_all_luns(node: Node) -> bool:
-    """Return whether LVM would answer at once."""
-    luns = block.paths(node.run_all, node.luns)
-    return all("running" in luns.get(wwid, {}).get("paths", {}).values() for wwid in node.luns)

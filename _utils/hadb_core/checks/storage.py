@@ -115,7 +115,7 @@ def _read_only(luns: Mapping[str, Any]) -> Iterator[Finding]:
 def _volume(node: Node, luns: Mapping[str, Any]) -> dict[str, Any] | None:
     """Ask LVM, unless it would wait for a LUN without a path, or the volume is still being made."""
     vg, cib = node.volume.partition("/")[0], files.read(resources.CIB_FILE)
-    all_alive = all("running" in luns.get(wwid, {}).get("paths", {}).values() for wwid in node.luns)
+    all_alive = storage_ready.all_alive(node.luns, luns)
     if not (all_alive and cib and resources.owns_volume(cib, vg, node.mount_point)):
         return None
     # Without a lock, so that a failover never waits for this.

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 
 from hadb_core.monitor.packets import Connection
 
-_HEADER = struct.Struct("=IHHII")
+HEADER = struct.Struct("=IHHII")
 _ERROR, _DONE = 2, 3
 _DUMP_REQUEST = 0x301
 _RTM_GETLINK, _RTM_GETADDR, _RTM_GETNEIGH = 18, 22, 30
@@ -23,7 +23,7 @@ _IFLA_IFNAME, _IFLA_LINKINFO, _IFLA_INFO_KIND = 3, 18, 1
 _NEIGHBOUR_MESSAGE = struct.Struct("=B3xI4x")
 _NDA_LLADDR = 2
 _ADDRESS_MESSAGE = struct.Struct("=BBBBI")
-_ATTRIBUTE = struct.Struct("=HH")
+ATTRIBUTE = struct.Struct("=HH")
 _IFA_ADDRESS, _IFA_LOCAL = 1, 2
 _NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY = 4, 20
 _DIAG_REQUEST = struct.Struct("=BBxxI")
@@ -42,7 +42,7 @@ def addresses(nic: str) -> list[str]:
     found = []
     for message in _dump(socket.NETLINK_ROUTE, _RTM_GETADDR, bytes(_ADDRESS_MESSAGE.size)):
         if _ADDRESS_MESSAGE.unpack_from(message)[-1] == index:
-            values = dict(_attributes(message[_ADDRESS_MESSAGE.size :]))
+            values = dict(attributes(message[_ADDRESS_MESSAGE.size :]))
             found.append(str(ipaddress.ip_address(values.get(_IFA_LOCAL) or values[_IFA_ADDRESS])))
     return found
 
@@ -50,15 +50,15 @@ def addresses(nic: str) -> list[str]:
 def kinds() -> Iterator[tuple[str, str]]:
     """Yield each NIC's name and kind, such as ``veth``; that of hardware is empty."""
     for message in _dump(socket.NETLINK_ROUTE, _RTM_GETLINK, bytes(_LINK_MESSAGE_SIZE)):
-        values = dict(_attributes(message[_LINK_MESSAGE_SIZE:]))
-        kind = dict(_attributes(values.get(_IFLA_LINKINFO, b""))).get(_IFLA_INFO_KIND, b"")
+        values = dict(attributes(message[_LINK_MESSAGE_SIZE:]))
+        kind = dict(attributes(values.get(_IFLA_LINKINFO, b""))).get(_IFLA_INFO_KIND, b"")
         yield os.fsdecode(values[_IFLA_IFNAME].rstrip(b"\0")), kind.rstrip(b"\0").decode()
 
 
 def bridged() -> Iterator[tuple[str, int]]:
     """Yield the MAC addresses that bridges know, each with the interface index of its port."""
     for message in _dump(socket.NETLINK_ROUTE, _RTM_GETNEIGH, _NEIGHBOUR_MESSAGE.pack(socket.AF_BRIDGE, 0)):
-        values = dict(_attributes(message[_NEIGHBOUR_MESSAGE.size :]))
+        values = dict(attributes(message[_NEIGHBOUR_MESSAGE.size :]))
         yield values.get(_NDA_LLADDR, b"").hex(":"), _NEIGHBOUR_MESSAGE.unpack_from(message)[1]
 
 
@@ -83,12 +83,12 @@ def _text(family: int, packed: bytes) -> str:
 
 def _dump(protocol: int, kind: int, request: bytes) -> Iterator[bytes]:
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as kernel:
-        kernel.send(_HEADER.pack(_HEADER.size + len(request), kind, _DUMP_REQUEST, 0, 0) + request)
+        kernel.send(HEADER.pack(HEADER.size + len(request), kind, _DUMP_REQUEST, 0, 0) + request)
         while True:
             data, offset = kernel.recv(1 << 16), 0
             while offset < len(data):
-                length, answer, *_ = _HEADER.unpack_from(data, offset)
-                payload = data[offset + _HEADER.size : offset + length]
+                length, answer, *_ = HEADER.unpack_from(data, offset)
+                payload = data[offset + HEADER.size : offset + length]
                 if answer in (_ERROR, _DONE):
                     if code := -struct.unpack_from("=i", payload)[0]:
                         raise OSError(code, os.strerror(code))
@@ -97,10 +97,10 @@ def _dump(protocol: int, kind: int, request: bytes) -> Iterator[bytes]:
                 offset += _aligned(length)
 
 
-def _attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
+def attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
     while data:
-        length, kind = _ATTRIBUTE.unpack_from(data)
-        yield kind, data[_ATTRIBUTE.size : length]
+        length, kind = ATTRIBUTE.unpack_from(data)
+        yield kind, data[ATTRIBUTE.size : length]
         data = data[_aligned(length) :]
 
 

@@ -7,8 +7,8 @@ import os
 import socket
 import struct
 
-_HEADER = struct.Struct("=IHHII")
-_ATTRIBUTE = struct.Struct("=HH")
+from hadb_core.monitor.netlink import ATTRIBUTE, HEADER, attributes
+
 # The kernel's rtmsg and ndmsg, which have the same size.
 _ROUTE, _NEIGHBOUR = struct.Struct("=BBB9x"), struct.Struct("=B3xi2xBx")
 _ERROR, _GET_ROUTE, _NEW_NEIGHBOUR, _GET_NEIGHBOUR = 2, 26, 28, 30
@@ -37,21 +37,16 @@ def find(family: int, source: bytes, destination: bytes) -> tuple[str, bytes]:
 
 
 def _attribute(kind: int, address: bytes) -> bytes:
-    return _ATTRIBUTE.pack(_ATTRIBUTE.size + len(address), kind) + address
+    return ATTRIBUTE.pack(ATTRIBUTE.size + len(address), kind) + address
 
 
 def _query(kind: int, request: bytes, flags: int = 0) -> dict[int, bytes]:
     """Return the attributes of the kernel's answer."""
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
-        kernel.send(_HEADER.pack(_HEADER.size + len(request), kind, _REQUEST | flags, 0, 0) + request)
+        kernel.send(HEADER.pack(HEADER.size + len(request), kind, _REQUEST | flags, 0, 0) + request)
         answer = kernel.recv(1 << 16)
-    if _HEADER.unpack_from(answer)[1] == _ERROR:
-        if code := -struct.unpack_from("=i", answer, _HEADER.size)[0]:
+    if HEADER.unpack_from(answer)[1] == _ERROR:
+        if code := -struct.unpack_from("=i", answer, HEADER.size)[0]:
             raise OSError(code, os.strerror(code))
         return {}
-    found, rest = {}, answer[_HEADER.size + _ROUTE.size :]
-    while rest:
-        length, name = _ATTRIBUTE.unpack_from(rest)
-        found[name] = rest[_ATTRIBUTE.size : length]
-        rest = rest[(length + 3) & ~3 :]
-    return found
+    return dict(attributes(answer[HEADER.size + _ROUTE.size :]))

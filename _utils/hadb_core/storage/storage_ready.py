@@ -56,6 +56,11 @@ def paths(wwid: str, lun: Mapping[str, Any] | None, multipath: bool, most: int =
         )
 
 
+def all_alive(wwids: Collection[str], luns: Mapping[str, Any]) -> bool:
+    """Return whether each LUN has a path that works, so that LVM would not wait for one."""
+    return all("running" in luns.get(wwid, {}).get("paths", {}).values() for wwid in wwids)
+
+
 def unwatched(wwid: str, stateless: Collection[str], unjoined: Collection[str]) -> Iterator[Finding]:
     """Yield that hadb cannot judge a LUN's paths.
 
