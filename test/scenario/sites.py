@@ -25,6 +25,7 @@ from scenario.faults import (
     faults_secured,
     faults_specification,
     faults_ubuntu,
+    specified_servers,
 )
 from scenario.formula import pillars
 from scenario.lab import CHECKOUT, ORCHESTRATION_SECONDS, PILLAR, Lab, keep
@@ -159,6 +160,14 @@ def _add_memory(doc: dict[str, Any]) -> None:
         doc["nodes"][node]["memory_mib"] = 1536
 
 
+def _as_specified(doc: dict[str, Any]) -> None:
+    _add_memory(doc)
+    doc["networks"]["cloud"] = specified_servers.CLIENT_NETWORK
+    doc["nodes"]["san"]["interfaces"].append({"network": "cloud"})
+    for node in NODES:
+        doc["nodes"][node]["disks_mib"] = specified_servers.DISKS_MIB
+
+
 def _enlarge(doc: dict[str, Any]) -> None:
     """Give the array 32 LUNs with eight paths each, one of them thin.
 
@@ -250,9 +259,9 @@ SITES = (
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {
         "hadb:database:flavour": "mysql", "hadb:backup:directory": "/backup",
     }, "unstable", "3006.24"),
-    Site("specification", "MySQL 8.4 under AppArmor, a bond by Netplan, unattended upgrades", _add_memory,
+    Site("specification", "a root on LVM, an LACP bond and a VLAN by Netplan, MySQL 8.4 under AppArmor, unattended upgrades", _as_specified,
          _BOND | faults_specification.PILLAR, build=1200.0, more=faults_specification.SCENARIOS,
-         prepared=faults_specification.prepare, checked=faults_specification.serves_a_cloud),
+         prepared=faults_specification.prepare, checked=faults_specification.check),
     Site("past", "nodes with a volume group and a LUN of their own, `skip_kpartx`, dracut, Rust's coreutils", _add_own_lun,
          faults_past.PILLAR, build=1200.0, more=faults_past.SCENARIOS, prepared=faults_past.prepare,
          finished=faults_past.use_rust_coreutils, checked=faults_past.is_as_it_was),

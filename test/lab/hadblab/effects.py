@@ -135,11 +135,19 @@ def make_disks(run: RunDir, topology: Topology) -> None:
     """Make blank disks: seeds, LUNs and the overlays of containers; each kernel of its own makes its overlay."""
     for node in topology.nodes.values():
         make_seed(run, topology, node)
+        make_own_disks(run, node)
         if node.is_container:
             run_command(["mke2fs", "-q", "-F", "-t", "ext4", "-m", "0", uml.overlay(run.node(node.name)), f"{container.OVERLAY_GIB}G"])
     for lun in topology.disks:
         with run.lun(lun.name).open("wb") as file:
             file.truncate(lun.size_mib << 20)
+
+
+def make_own_disks(run: RunDir, node: Node) -> None:
+    """Make the blank disks that a node has beside its image."""
+    for path, size_mib in uml.own_disks(run.node(node.name), node).items():
+        with path.open("wb") as file:
+            file.truncate(size_mib << 20)
 
 
 def make_seed(run: RunDir, topology: Topology, node: Node) -> None:

@@ -24,6 +24,7 @@ def replace(run: RunDir, topology: Topology, name: str, progress: Callable[[str]
     effects.switch(run, name, chassis.OFF)
     # Before anything else: its peer may have it fenced, and switched on again by that.
     uml.overlay(run.node(name)).unlink(missing_ok=True)
+    effects.make_own_disks(run, node)
     effects.make_seed(run, topology, node)
     effects.switch(run, name, chassis.ON)
     ready.reach(run, topology, node, time.monotonic() + ready.SECONDS, progress)

@@ -88,7 +88,8 @@ def bring_back(run: RunDir, topology: Topology, name: str) -> None:
 
 def _disks(run: RunDir, topology: Topology) -> list[Path]:
     overlays = [uml.overlay(run.node(name)) for name in topology.nodes]
-    return overlays + [run.lun(lun.name) for lun in topology.disks]
+    own = [disk for name, node in topology.nodes.items() for disk in uml.own_disks(run.node(name), node)]
+    return overlays + own + [run.lun(lun.name) for lun in topology.disks]
 
 
 @contextmanager

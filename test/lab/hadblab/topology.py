@@ -54,7 +54,10 @@ class Bmc:
 
 @dataclass(frozen=True)
 class Node:
-    """One machine; ``index`` is its position in the document and fixes its MAC addresses."""
+    """One machine; ``index`` is its position in the document and fixes its MAC addresses.
+
+    :param disks_mib: the sizes of its blank disks beside the image. It boots from the first once that has a loader's file.
+    """
 
     name: str
     index: int
@@ -62,6 +65,7 @@ class Node:
     memory_mib: int
     interfaces: tuple[Interface, ...]
     bmc: Bmc | None
+    disks_mib: tuple[int, ...] = ()
 
     @property
     def is_container(self) -> bool:

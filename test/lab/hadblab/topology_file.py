@@ -85,7 +85,10 @@ def _nodes(table: Table, shared_bmc: dict[str, Any]) -> dict[str, Node]:
             cards.append(Interface(card.get("network", str), card.address("address", None), _address6(card, "address6")))
             card.finish()
         bmc = _bmc(entry.subtable("bmc"), shared_bmc) if "bmc" in entry.doc else None
-        found[name] = Node(name, index, role, memory, tuple(cards), bmc)
+        disks = entry.get("disks_mib", list, [])
+        if disks and (role != "node" or not all(isinstance(size, int) and size > 0 for size in disks)):
+            entry.fault("disks_mib", f"must be sizes in MiB, of a machine of role node, not {disks!r}")
+        found[name] = Node(name, index, role, memory, tuple(cards), bmc, tuple(disks))
         entry.finish()
     return found
 

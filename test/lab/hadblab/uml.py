@@ -12,19 +12,30 @@ from hadblab.topology import Node, Topology
 
 # What a server's firmware does is of no interest here, but it takes its time and nobody else's processor.
 _FIRMWARE = 'sleep {}; exec "$@"'
+LOADER = "loader"
+"""A file of the first own disk, an ext2: the name of an initramfs there, and words for the kernel's command line."""
 # A kernel that restarts executes what it was called by. Cards that it has left open would then not be had a second time.
 _PROGRAM = """#!/usr/bin/python3 -SE
-import os, signal, sys
+import os, signal, subprocess, sys
 os.closerange(3, os.sysconf("SC_OPEN_MAX"))
 # Python's own choice; an ignored signal would stay ignored.
 signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+# As a boot loader: the initramfs is the one that the node has on its boot disk at this moment.
+for disk in [word[5:] for word in sys.argv if word.startswith("ubd2=") and word.endswith("/disk0.img")]:
+    def read(name):
+        return subprocess.run(["/usr/sbin/debugfs", "-c", "-R", "cat /" + name, disk], capture_output=True).stdout
+    if words := read({loader!r}).decode().split():
+        with open(disk + ".initrd", "wb") as initrd:
+            initrd.write(read(words[0]))
+        kept = [word for word in sys.argv if not word.startswith(("root=", "initrd="))]
+        sys.argv = [kept[0], "initrd=" + initrd.name, *words[1:], *kept[1:]]
 os.execv({kernel!r}, sys.argv)
 """
 
 
 def program(kernel: str) -> str:
     """Return the text of the program that nodes are started by, and that they become again when they reboot."""
-    return _PROGRAM.format(kernel=kernel)
+    return _PROGRAM.format(kernel=kernel, loader=LOADER)
 
 
 def kernel_of(run: RunDir, record: Record, topology: Topology, node: Node) -> Kernel:
@@ -64,6 +75,11 @@ def seed(directory: Path) -> Path:
     return directory / "seed.tar"
 
 
+def own_disks(directory: Path, node: Node) -> dict[Path, int]:
+    """Return the files of a node's disks beside its image, with their sizes in MiB."""
+    return {directory / f"disk{number}.img": size for number, size in enumerate(node.disks_mib)}
+
+
 def lun_device(position: int) -> str:
     """Return the array's own name of the disk at a position, from 0."""
     return f"/dev/ubd{chr(ord('c') + position)}"
@@ -85,6 +101,7 @@ def _kept(topology: Topology, node: Node) -> list[str]:
 def _disks(run: RunDir, record: Record, topology: Topology, node: Node) -> list[str]:
     directory = run.node(node.name)
     disks = [f"ubd0={overlay(directory)},{record.bases[node.role]}", f"ubd1r={seed(directory)}"]
+    disks += [f"ubd{position}={file}" for position, file in enumerate(own_disks(directory, node), 2)]
     if node.role == "san":
         disks += [f"ubd{position + 2}={run.lun(lun.name)}" for position, lun in enumerate(topology.disks)]
     return disks
