@@ -22,9 +22,11 @@ from hadb_core.effects import attributes
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor import netlink, tickle
+from hadb_core.monitor.network import Segment
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.packets import Connection
 from hadb_core.monitor.relay import Relay, is_valid, successors
+from hadb_core.monitor.resets import Resets
 from hadb_core.notices import TOLD
 from hadb_core.port import instance, sockets
 
@@ -34,16 +36,14 @@ _UNHEARD = 25  # s
 _IDLE_INTERVAL = 0.25  # s between two looks for a server
 _INTERVAL = 1.0  # s between two looks at its connections
 _WRITE_INTERVAL = 2  # s between two writes that only show that the volume takes them
-# Seconds after the server's start. Linux answers two tickles a second; an ARP cache may be stale for a minute.
-_ROUNDS = (0, 0.6, 1.2, 2, 4, 8, 15, 30, 45, 60)
-_INHERITED = 15  # s for which those of the node before stay listed: this one may be lost too
 _LARGEST_LIST = 1 << 24  # bytes; 100,000 connections are the server's own limit
 
 
 class Clients:
     """Two threads: :meth:`run` never writes to the volume, :meth:`save` may hang with it."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Node, segments: Sequence[Segment] = ()) -> None:
+        self._segments = segments
         self._node, self._file = node, Path(node.mount_point, ".hadb-clients")
         self._vips = {str(ipaddress.ip_address(address)) for address, _ in node.vips.values()}
         self.relay = Relay(self._vips, node.links, node.relay)
@@ -135,15 +135,15 @@ class Clients:
 
     def _follow(self, server: int) -> None:
         left = self._left_behind(self.relay.take())
-        began, rounds = time.monotonic(), list(_ROUNDS)
+        resets = Resets(time.monotonic(), left)
         while server == self._node.server() and not _clients_wait(self._node):
             asked_at, live = time.monotonic(), self._ours(netlink.connections())
-            if rounds and time.monotonic() >= began + rounds[0]:
-                rounds.pop(0)
-                tickle.reset(left - live)
-            self._list(asked_at, live | left if asked_at < began + _INHERITED else live)
-            next_round = began + rounds[0] - time.monotonic() if rounds else _INTERVAL
-            time.sleep(min(_INTERVAL, max(_IDLE_INTERVAL, next_round)))
+            resets.follow(
+                asked_at, live, {vip for one in self._segments if one.is_silent for vip in one.vips}
+            )
+            tickle.reset(resets.due(asked_at, live))
+            self._list(asked_at, live | resets.owed(asked_at))
+            time.sleep(min(_INTERVAL, max(_IDLE_INTERVAL, resets.next_round_at - time.monotonic())))
 
     def _left_behind(self, young: Sequence[Connection]) -> frozenset[Connection]:
         """Return the connections of the server before, from the volume and from the peer."""

@@ -60,6 +60,11 @@ class Segment:
         return self._node.now - self._witnessed_at
 
     @property
+    def is_silent(self) -> bool:
+        """Whether more than a single answer is missing."""
+        return self.silent > _SUSPECT
+
+    @property
     def is_measured(self) -> bool:
         """Whether a witness has ever answered, or neither node knows one and the carrier is all there is."""
         is_blind = self._surveyed_at >= 0 and self._has_carrier and not (self.witnesses or self._of_peer())
@@ -108,7 +113,7 @@ class Segment:
         if self._has_carrier and not had_carrier:
             self._rounds.restart(self._node.now)
         on_nic = netlink.addresses(self.nic)
-        is_urgent = not self.witnesses or self.silent > _SUSPECT
+        is_urgent = not self.witnesses or self.is_silent
         if self._node.now - self._surveyed_at >= (_URGENT_SURVEY_INTERVAL if is_urgent else _SURVEY_INTERVAL):
             self._survey(on_nic)
         self._follow_vips([vip for vip in self.vips if vip in on_nic])
@@ -168,10 +173,10 @@ class Segment:
 
     def _ask_hosts(self, count: int, source: str) -> None:
         now = self._node.now
-        if not self._unasked and self.silent > _SUSPECT:
+        if not self._unasked and self.is_silent:
             self._unasked.extend(self._candidates)
         asked = self.witnesses[:1]
-        if self._required and self.silent > _SUSPECT and count > len(asked):
+        if self._required and self.is_silent and count > len(asked):
             # A neighbour's answer tells a lost gateway from a lost network, and a round of them all takes too long.
             asked += sorted(self._alive.keys() - asked, key=self._alive.__getitem__)[-1:]
         asked += [self._unasked.popleft() for _ in range(min(count - len(asked), len(self._unasked)))]

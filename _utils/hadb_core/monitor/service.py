@@ -39,7 +39,7 @@ class Monitor:
         self._link = judge.Link()
         self._disks = Disks(here)
         self._segments = network.segments(here)
-        self._clients = clients.Clients(here)
+        self._clients = clients.Clients(here, self._segments)
         self._server = Server(here)
         self._checks = Schedule(here)
         self._vips = VipProbe(here)
