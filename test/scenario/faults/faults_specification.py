@@ -12,7 +12,7 @@ from scenario import debian, results
 from scenario.at_once import of_each
 from scenario.cloud import events, plane
 from scenario.cloud.settings import DEFAULT, PATIENT
-from scenario.faults import faults, faults_ubuntu, specified_servers
+from scenario.faults import booted, faults, faults_ubuntu, specified_servers
 from scenario.faults.faults_node import reboot
 from scenario.lab import Lab
 from scenario.scenario import FAILOVER, Scenario
@@ -45,7 +45,7 @@ _LOG = "/var/log/mysql/error.log"
 def prepare(lab: Lab) -> None:
     """Offer blank nodes MySQL 8.4, and give them the rest."""
     faults_ubuntu.with_netplan(
-        lab, "unattended-upgrades", "logrotate", *specified_servers.PACKAGES, *mysql8.DEPENDS
+        lab, "unattended-upgrades", "logrotate", *specified_servers.OFFERED, *mysql8.DEPENDS
     )
     specified_servers.prepare(lab)
     debian.send(lab, "mysql", mysql8.packages("mysql-8.4"))
@@ -57,7 +57,7 @@ def prepare(lab: Lab) -> None:
 def check(lab: Lab) -> None:
     """The site serves a cloud, and its nodes boot."""
     serves_a_cloud(lab)
-    specified_servers.boot_as_hadb_leaves_them(lab)
+    booted.boot_as_hadb_leaves_them(lab, specified_servers.GROUP)
 
 
 def serves_a_cloud(lab: Lab) -> None:
