@@ -128,6 +128,7 @@ def _system(settings: Settings) -> dict[str, Any]:
     links = json.loads(_run(["ip", "-json", "address", "show"]).out)
     return {
         "hostname": socket.gethostname(),
+        "machine_id": __grains__.get("machine_id", ""),
         "time": time.time(),
         "salt": salt.version.__version__,
         "core": VERSION,

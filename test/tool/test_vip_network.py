@@ -122,6 +122,15 @@ def test_clients_are_served_soon_after_an_outage_in_which_the_vip_has_moved(site
     assert site.serves()
 
 
+@pytest.mark.parametrize("route", ["via {} table 100", "nexthop via {} nexthop via {}"])
+def test_a_gateway_of_another_table_or_a_multipath_route_is_a_witness(site, route):
+    site.add(site.server, _OWN)
+    site.server.ip("route add default " + route.format(site.address(_ROUTER), site.address(2)))
+    site.start_monitor()
+    site.after(5)
+    assert site.address(_ROUTER) in site.segment.witnesses
+
+
 @pytest.fixture
 def serving(site):
     """The node has had the VIP for a while, and then the router has learnt a wrong place."""

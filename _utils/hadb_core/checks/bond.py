@@ -9,6 +9,7 @@ from hadb_core.errors import Unreadable
 from hadb_core.timeouts import Bond
 
 _FIXED_MISSED_MAX = 2  # Linux has the option since 5.17
+_SHORT_TIMEOUT = 0x02  # a bit of an LACP port's state
 
 
 def under_all(links: Sequence[str]) -> list[Bond]:
@@ -25,10 +26,18 @@ def _read(name: str) -> Bond:
         mode,
         arp_interval=int(_option(name, "arp_interval")),
         arp_missed_max=int(_option(name, "arp_missed_max")) if has_missed_max else _FIXED_MISSED_MAX,
-        lacp_rate=_option(name, "lacp_rate") if mode == "802.3ad" else "",
+        lacp_rate=_slower_rate(name) if mode == "802.3ad" else "",
         miimon=int(_option(name, "miimon")),
         downdelay=int(_option(name, "downdelay")),
     )
+
+
+def _slower_rate(bond: str) -> str:
+    """Each end drops a silent cable by its own rate, so a slow switch goes on sending into it."""
+    ports = network.attribute(bond, "bonding/slaves").split()
+    partners = [network.lacp_state(port, "partner") for port in ports if not network.lacks_partner(port)]
+    has_slow_partner = any(state is not None and not state & _SHORT_TIMEOUT for state in partners)
+    return "slow" if has_slow_partner else _option(bond, "lacp_rate")
 
 
 def _option(bond: str, option: str) -> str:

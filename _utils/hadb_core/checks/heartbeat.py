@@ -55,11 +55,12 @@ def bond_monitoring(node: Node) -> Iterator[Finding]:
                 else "never drops a cable that keeps its carrier"
             )
             options = "`lacp_rate fast`" if is_lacp else "`arp_interval 100` and the peer as `arp_ip_target`"
+            places = "both nodes and on their switch ports" if is_lacp else "both nodes"
             yield finding(
                 "bond-unwatched",
                 f"the heartbeat's {one.mode} bond {one.name} {fault}, so one such cable could get a node fenced, "
                 "whatever Corosync's token",
-                f"give the bond {options} on both nodes, or add a heartbeat link that does not use it",
+                f"give the bond {options} on {places}, or add a heartbeat link that does not use it",
             )
 
 

@@ -13,6 +13,7 @@ from hadb_core.checks.node import Node
 from hadb_core.findings import Finding, finding
 
 NICS, IPV6 = Path("/sys/class/net"), Path("/proc/sys/net/ipv6/conf")
+_EXPIRED_OR_DEFAULTED = 0xC0  # bits of an LACP port's state: its partner's packets do not arrive
 
 
 def interfaces(node: Node) -> Iterator[Finding]:
@@ -47,11 +48,23 @@ def bonds(node: Node) -> Iterator[Finding]:
         ports = attribute(bond, "bonding/slaves").split()
         # A port of the site's own bond that has had no link since the boot may never have had a cable.
         cabled = [port for port in ports if bond in node.links or attribute(port, "carrier_up_count") != "0"]
-        lost = [port for port in cabled if not _has_link(bond, port)]
+        lost = [port for port in cabled if not _has_link(bond, port) or lacks_partner(port)]
         for port in lost:
             left = f"{len(cabled) - len(lost)} of {len(cabled)} cables left"
             remedy = f"check the cable of {port} at both ends, then `cat /proc/net/bonding/{bond}`"
-            yield finding("bond-cable-lost", f"{port} of the bond {bond} has no link; {left}", remedy)
+            fault = "hears no LACP partner" if _has_link(bond, port) else "has no link"
+            yield finding("bond-cable-lost", f"{port} of the bond {bond} {fault}; {left}", remedy)
+
+
+def lacp_state(port: str, end: str) -> int | None:
+    """Return the state bits of a port's ``actor`` or ``partner``; ``None`` in a bond without LACP."""
+    state = attribute(port, f"bonding_slave/ad_{end}_oper_port_state")
+    return int(state) if state.isdecimal() else None
+
+
+def lacks_partner(port: str) -> bool:
+    """Return whether a port speaks LACP and hears nothing, as on a silent cable."""
+    return bool((lacp_state(port, "actor") or 0) & _EXPIRED_OR_DEFAULTED)
 
 
 def attribute(nic: str, name: str) -> str:

@@ -232,7 +232,13 @@ class Segment:
     def _ip(self, what: str) -> list[dict[str, Any]]:
         with contextlib.suppress(HadbError, ValueError):
             family = "-6" if ":" in self.vips[0] else "-4"
-            return list(json.loads(run(directly, ["ip", family, "-json", what, "show", "dev", self.nic]).out))
+            # A VLAN of VIPs often has its gateway in a routing table of its own.
+            tables = ["table", "all"] if what == "route" else []
+            argv = ["ip", family, "-json", what, "show", *tables, "dev", self.nic]
+            entries = json.loads(run(directly, argv).out)
+            # A route over several gateways has them as its next hops.
+            hops = [one | hop for one in entries for hop in one.get("nexthops", [{}])]
+            return [one for one in hops if one.get("dev", self.nic) == self.nic]
         return []
 
 

@@ -59,6 +59,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _clocks,
         _interfaces,
         _token,
+        _clones,
         _firewalls,
         _vips_free,
         _ids,
@@ -135,6 +136,16 @@ def _token(document: Document, facts: Facts) -> Iterator[Finding]:
     if _is_new(document, facts):
         for one in _token_below_bond(document):
             yield Finding("cluster", "pillar", "", one.found, one.remedy)
+
+
+def _clones(document: Document, facts: Facts) -> Iterator[Finding]:
+    """systemd derives a bond's MAC address from its name and the machine ID."""
+    bond = document["heartbeat"]["manage"] and timeouts.bond_of_pillar(document["heartbeat"])
+    ids = [system.get("machine_id") for _, system in _systems(facts) if not is_error(system)]
+    if bond and _is_new(document, facts) and all(ids) and len(set(ids)) < len(ids):
+        found = f"both nodes have the same /etc/machine-id, so both ends of the bond {bond.name} would get one MAC address"
+        remedy = "on one node, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup`, and reboot it"
+        yield Finding("cluster", "identity", "", found, remedy)
 
 
 def _single_cpus(document: Document, systems: Facts) -> Iterator[str]:

@@ -93,12 +93,13 @@ def lose_each_cable(stage: Stage) -> None:
     for number in (1, 2):
         silent = [partial(lab.verb, verb, f"hb{number}") for verb in ("cut", "heal")]
         unplugged = [partial(of_both, f"ip link set far{number} {state}") for state in ("down", "up")]
-        for cut, heal in (silent, unplugged):
+        for (cut, heal), told in ((silent, "hears no LACP partner"), (unplugged, "has no link")):
             until(lambda: all(map(is_aggregated, lab.nodes)), faults.SEEN_SECONDS, "the bond lacks a port")
             cut()
             stage.watch(faults.CALM)
-            heal()
             assert lab.ask(stage.active, ring).stdout == before, f"the loss of hb{number} cost the token"
+            stage.wait_told(f"hb{number} of the bond bond1 {told}")
+            heal()
 
 
 def upgrade_unattended(stage: Stage) -> None:

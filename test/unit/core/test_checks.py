@@ -398,6 +398,25 @@ def test_a_bond_under_the_whole_heartbeat_is_judged_by_its_real_timers(passive, 
     assert codes(passive.unfit(heartbeat)) == found
 
 
+@pytest.mark.parametrize(
+    ("actor", "partner", "found"),
+    [
+        (63, 63, ["token-below-bond"]),
+        (63, 61, ["bond-unwatched"]),
+        (143, 55, ["bond-cable-lost", "token-below-bond"]),
+        (71, 1, ["bond-cable-lost", "token-below-bond"]),
+    ],
+    ids=["aggregated", "slow switch", "just gone silent", "silent"],
+)
+def test_an_lacp_port_is_judged_by_both_of_its_ends(passive, actor, partner, found):
+    bond(passive, "bond0", second=("1", "up", "1"))
+    with_one_bond(passive)
+    for port, states in {"eth0": (63, 63), "eth1": (actor, partner)}.items():
+        for end, state in zip(("actor", "partner"), states, strict=True):
+            passive.write(f"net/{port}/bonding_slave/ad_{end}_oper_port_state", f"{state}\n")
+    assert codes(passive.unfit(network) + passive.unfit(heartbeat)) == found
+
+
 def test_a_token_below_the_bond_is_reported_until_corosync_has_reloaded_and_costs_no_query(active):
     with_one_bond(active)
     active.start().watch(35)

@@ -555,6 +555,18 @@ def test_a_token_below_the_bond_stops_a_new_build_and_only_warns_a_running_clust
     assert reported() == [[], [True] if needed else []]
 
 
+def test_clones_are_refused_only_before_their_bond_is_built():
+    site, facts = changed("heartbeat:mode", "bond"), blank()
+    for node, known in facts.items():
+        known["system"]["machine_id"] = node
+    assert "machine-id" not in str(check(site, facts))
+    facts["db2"]["system"]["machine_id"] = "db1"
+    assert "machine-id" in str(check(site, facts))
+    assert "machine-id" not in said(facts)
+    facts["db2"]["system"]["paths"] = ["/dbmnt/mysql"]
+    assert "machine-id" not in str(check(site, facts))
+
+
 def test_the_own_bond_of_a_reinstalled_node_does_not_stop_its_cluster():
     facts = blank()
     facts["db1"]["configuration"] = [{"code": "token-below-bond", "found": "too short", "remedy": ""}]
