@@ -18,9 +18,11 @@ from pages import filled
 from hadblab import bmc, topology_file
 from scenario import file_server
 from scenario.faults import (
+    booted,
     faults_checks,
     faults_past,
     faults_quorum,
+    faults_san_root,
     faults_sbd,
     faults_secured,
     faults_specification,
@@ -168,6 +170,14 @@ def _as_specified(doc: dict[str, Any]) -> None:
         doc["nodes"][node]["disks_mib"] = specified_servers.DISKS_MIB
 
 
+def _add_boot_luns(doc: dict[str, Any]) -> None:
+    for node, serial in faults_san_root.SERIALS.items():
+        doc["luns"].append(
+            {"name": f"root{node}", "size_mib": booted.SYSTEM_MIB, "serial": serial, "only_for": node}
+        )
+        doc["nodes"][node]["disks_mib"] = [booted.BOOT_MIB]
+
+
 def _enlarge(doc: dict[str, Any]) -> None:
     """Give the array 32 LUNs with eight paths each, one of them thin.
 
@@ -259,12 +269,14 @@ SITES = (
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {
         "hadb:database:flavour": "mysql", "hadb:backup:directory": "/backup",
     }, "unstable", "3006.24"),
-    Site("specification", "a root on LVM, an LACP bond and a VLAN by Netplan, MySQL 8.4 under AppArmor, unattended upgrades", _as_specified,
-         _BOND | faults_specification.PILLAR, build=1200.0, more=faults_specification.SCENARIOS,
+    Site("specification", "a root on LVM, an LACP bond and a VLAN by Netplan, MySQL 8.4 under AppArmor, unattended upgrades",
+         _as_specified, _BOND | faults_specification.PILLAR, build=1200.0, more=faults_specification.SCENARIOS,
          prepared=faults_specification.prepare, checked=faults_specification.check),
     Site("past", "nodes with a volume group and a LUN of their own, `skip_kpartx`, dracut, Rust's coreutils", _add_own_lun,
          faults_past.PILLAR, build=1200.0, more=faults_past.SCENARIOS, prepared=faults_past.prepare,
          finished=faults_past.use_rust_coreutils, checked=faults_past.is_as_it_was),
+    Site("sanroot", "a root on the SAN, over iSCSI", _add_boot_luns, faults_san_root.PILLAR, build=1200.0,
+         more=faults_san_root.SCENARIOS, prepared=faults_san_root.prepare, checked=faults_san_root.check),
     Site("large", "32 LUNs with 8 paths each, a thin volume of 10 TB, 100 accounts with 20 addresses each, 20,000 tables", _enlarge, {
         "hadb:storage:luns": [{"wwid": f"36001405{_serial(number)[:25]}"} for number in range(_LUNS)],
         **{f"hadb:database:accounts:{name}": account for name, account in _accounts().items()},

@@ -92,7 +92,11 @@ def _saveconfig(topology: Topology) -> dict[str, object]:
         "node_acls": [
             {
                 "node_wwn": initiator(topology, node),
-                "mapped_luns": [{"index": i, "tpg_lun": i, "write_protect": False} for i in range(len(objects))],
+                "mapped_luns": [
+                    {"index": i, "tpg_lun": i, "write_protect": False}
+                    for i, lun in enumerate(topology.luns)
+                    if lun.is_seen_by(node)
+                ],
             }
             for node in topology.of_role("node")
         ],

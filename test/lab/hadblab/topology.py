@@ -85,11 +85,16 @@ class Node:
 
 @dataclass(frozen=True)
 class Lun:
-    """One disk of the storage array."""
+    """One disk of the storage array. All database nodes see it, unless it is ``only_for`` one."""
 
     name: str
     size_mib: int
     serial: str
+    only_for: str = ""
+
+    def is_seen_by(self, node: Node) -> bool:
+        """Return whether the array offers it to a node."""
+        return self.only_for in ("", node.name)
 
     @property
     def wwid(self) -> str:

@@ -131,6 +131,7 @@ def _luns(top: Table) -> tuple[Lun, ...]:
                 name=entry.text("name", r"[a-z][a-z0-9]{0,15}", "1-16 lower-case letters and digits"),
                 size_mib=entry.amount("size_mib", int, 16, 1 << 24),
                 serial=entry.text("serial", r"[0-9a-f]{32}", "32 lower-case hex digits"),
+                only_for=entry.get("only_for", str, ""),
             )
         )
         entry.finish()

@@ -43,6 +43,9 @@ def _counts(topology: Topology) -> Iterator[str]:
 
 
 def _references(topology: Topology) -> Iterator[str]:
+    for position, lun in enumerate(topology.luns):
+        if lun.only_for and lun.only_for not in topology.nodes:
+            yield f"luns[{position}].only_for: there is no node {lun.only_for!r}"
     for node in topology.nodes.values():
         names = [interface.network for interface in node.interfaces]
         for position, name in enumerate(names):
