@@ -232,11 +232,9 @@ class Segment:
     def _ip(self, what: str) -> list[dict[str, Any]]:
         with contextlib.suppress(HadbError, ValueError):
             family = "-6" if ":" in self.vips[0] else "-4"
-            # A VLAN of VIPs often has its gateway in a routing table of its own.
-            tables = ["table", "all"] if what == "route" else []
-            argv = ["ip", family, "-json", what, "show", *tables, "dev", self.nic]
-            entries = json.loads(run(directly, argv).out)
-            # A route over several gateways has them as its next hops.
+            # A VLAN of VIPs often has a routing table of its own, and `dev` would hide routes with several next hops.
+            which = ["table", "all"] if what == "route" else ["dev", self.nic]
+            entries = json.loads(run(directly, ["ip", family, "-json", what, "show", *which]).out)
             hops = [one | hop for one in entries for hop in one.get("nexthops", [{}])]
             return [one for one in hops if one.get("dev", self.nic) == self.nic]
         return []
