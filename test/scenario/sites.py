@@ -163,11 +163,11 @@ def _add_memory(doc: dict[str, Any]) -> None:
 
 
 def _as_specified(doc: dict[str, Any]) -> None:
-    _add_memory(doc)
     doc["networks"]["cloud"] = specified_servers.CLIENT_NETWORK
     doc["nodes"]["san"]["interfaces"].append({"network": "cloud"})
     for node in NODES:
-        doc["nodes"][node]["disks_mib"] = specified_servers.DISKS_MIB
+        # An initramfs gives /run a tenth of the memory, and MySQL's settings are tried there.
+        doc["nodes"][node] |= {"memory_mib": 2560, "disks_mib": specified_servers.DISKS_MIB}
 
 
 def _add_boot_luns(doc: dict[str, Any]) -> None:

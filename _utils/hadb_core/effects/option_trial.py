@@ -211,7 +211,8 @@ def _directory(user: str, needed: int) -> Iterator[str]:
     if files.room(place) < needed << 20:
         raise Refused(
             f"{place} has less than {needed} MiB of free space, so the settings cannot be tried",
-            f"remove what fills it: `du -x {place.parents[1]}`",
+            f"remove what fills it (`du -x {place.parents[1]}`), "
+            f"or enlarge it: `mount -o remount,size={2 * needed}M {place.parents[1]}`",
         )
     directory = tempfile.mkdtemp(prefix=db_server.TRIAL, dir=place)
     untrusted.share(directory, account.pw_gid)
