@@ -154,7 +154,7 @@ upgrade: setup ## clusters that earlier releases built get today's formula, and 
 upgrade-older: setup
 	DISTRO=debian12 SALT=3006.24 $(VENV)/bin/pytest $(REPORT) test/scenario -m upgrade
 
-sites: setup ## build and break sites that differ from the lab's own, and write their table in test/results. SITES='lan or bond' for some
+sites: setup $(NOVA)/.ready ## build and break sites that differ from the lab's own, and write their table in test/results. SITES='lan or bond' for some
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m sites $(if $(SITES),-k '$(SITES)'); \
 	    code=$$?; $(IMPORTS) $(PY) -m scenario.sites && exit $$code
 
