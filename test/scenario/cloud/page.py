@@ -26,6 +26,9 @@ def pillar() -> dict:
     return {f"hadb:database:{key}": value for key, value in {"databases": {}, **database}.items()}
 
 
-def urls() -> list[tuple[str, str, str]]:
-    """Return each connection URL, after its file and its section."""
-    return re.findall(r"^\| `(\S+\.conf)` \| `\[(\w+)\]` \| `(mysql\S+)` \|$", _TEXT, re.MULTILINE)
+def urls(vips: dict | None = None) -> list[tuple[str, str, str]]:
+    """Return each connection URL, after its file and its section; with a site's `hadb:vips`, for its addresses."""
+    text, shown = _TEXT, yaml.safe_load(block("The pillar", "yaml"))["hadb"]["vips"]
+    for name, vip in (vips or {}).items():
+        text = text.replace(f"@{shown[name]['address']}/", f"@{vip['address']}/")
+    return re.findall(r"^\| `(\S+\.conf)` \| `\[(\w+)\]` \| `(mysql\S+)` \|$", text, re.MULTILINE)

@@ -81,7 +81,7 @@ class Plane:
         shutil.rmtree(self.folder, ignore_errors=True)
         for name in ("bin", *settings.COMPUTES):
             (self.folder / name).mkdir(parents=True)
-        settings.write(self.folder, self.pools)
+        settings.write(self.folder, self.pools, self.lab.pillar["vips"])
         shutil.copy(NOVA.parent / "etc/nova/api-paste.ini", self.folder)
         for service, file in _MANAGED.items():
             self._command(
@@ -128,7 +128,7 @@ class Plane:
         if pools != self.pools:
             self.pools = pools
             self.stop(*_APIS, "nova-conductor", "nova-scheduler")
-            settings.write(self.folder, pools)
+            settings.write(self.folder, pools, self.lab.pillar["vips"])
             self._start_apis()
             self._start_workers()
 

@@ -33,10 +33,10 @@ _POOLS = {
 }
 
 
-def write(folder: Path, pools: str) -> None:
+def write(folder: Path, pools: str, vips: dict) -> None:
     """Write each service's file, with the page's URLs."""
     every = _without_databases(folder)
-    for name, section, url in page.urls():
+    for name, section, url in page.urls(vips):
         every.setdefault(name, {})[section] = {"connection": url, **_POOLS[pools]}
     for name, sections in every.items():
         parser = configparser.RawConfigParser()
