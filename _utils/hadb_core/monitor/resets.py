@@ -1,4 +1,4 @@
-"""Which connections a server's node has to reset, and when. A reset that is sent while the network is lost reaches nobody."""
+"""Which connections a server's node has to reset, and when. While the network is lost, a reset reaches nobody."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Resets:
         return self._rounds[0] if self._rounds else math.inf
 
     def follow(self, now: float, live: frozenset[Connection], lost_vips: Set[str]) -> None:
-        """Keep the connections of VIPs whose network is lost, and begin anew with those that ended before its return."""
+        """Keep the connections of VIPs whose network is lost. When it returns, begin anew with those that ended."""
         self._recent.append(live)
         for vip in lost_vips - self._cut_off.keys():
             self._cut_off[vip] = frozenset(one for one in self._left.union(*self._recent) if one.vip == vip)

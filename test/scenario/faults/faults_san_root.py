@@ -35,7 +35,8 @@ ip link set vec4 up; ip address add 10.30.2.{host}/24 dev vec4
 echo DEVICE=vec3 >/run/net-vec3.conf
 """
 _FILES = {
-    "/etc/iscsi/iscsi.initramfs": 'ISCSI_TARGET_NAME=iqn.2026-11.org.lab:san\nISCSI_TARGET_IP="10.30.1.20 10.30.2.20"\n',
+    "/etc/iscsi/iscsi.initramfs": "ISCSI_TARGET_NAME=iqn.2026-11.org.lab:san\n"
+    'ISCSI_TARGET_IP="10.30.1.20 10.30.2.20"\n',
     # As the arrays' makers ask for a boot LUN.
     "/etc/multipath.conf": "defaults {{\n find_multipaths yes\n}}\noverrides {{\n no_path_retry queue\n}}\n",
     "/etc/initramfs-tools/modules": "iscsi_tcp\nsd_mod\ndm_multipath\ndm_service_time\nscsi_dh_alua\n",
