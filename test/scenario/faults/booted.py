@@ -11,13 +11,12 @@ from scenario.stage import WHOLE_SECONDS, wait_whole
 from scenario.wait import until
 
 BOOT_MIB, SYSTEM_MIB = 256, 4096
-# The lab's image has removed their initramfs hooks.
-_WITH_HOOKS = ("udev", "kmod", "initramfs-tools-core", "klibc-utils")
-OFFERED = ("--reinstall", *_WITH_HOOKS, "busybox")
-"""What `apt-get install` has to fetch for :func:`move_root`."""
+# They are installed anew, because the lab's image has removed all initramfs hooks.
+_FOR_INITRAMFS = ("udev", "kmod", "initramfs-tools-core", "klibc-utils", "busybox")
+OFFERED = ("--reinstall", *_FOR_INITRAMFS)
+"""What `apt-get install` has to fetch for :func:`install`."""
 SECONDS = 600
-_MOVE_ROOT = """set -e; apt-get -qq install busybox lvm2; apt-get -qq install --reinstall {with_hooks}
-release=$(uname -r); touch /boot/vmlinuz-$release
+_MOVE_ROOT = """set -e; release=$(uname -r); touch /boot/vmlinuz-$release
 vgcreate {group} {disk}
 lvcreate --name home --size 64M {group}; lvcreate --name root --extents 100%FREE {group}
 mkfs.ext4 -q /dev/{group}/root; mkfs.ext4 -q /dev/{group}/home; mkfs.ext2 -q /dev/ubdc
@@ -29,11 +28,18 @@ mount {root} /mnt; mkdir /mnt/boot; mount /dev/ubdc /mnt/boot
 cp --archive --one-file-system /. /mnt; umount --recursive /mnt"""
 
 
+def install(lab: Lab, node: str, *packages: str) -> None:
+    """Install what an initramfs with LVM needs, and further packages. The node's apt has to offer them."""
+    lab.ask(
+        node,
+        f"apt-get -qq install --reinstall lvm2 {' '.join((*_FOR_INITRAMFS, *packages))}",
+        timeout=SECONDS,
+    )
+
+
 def move_root(lab: Lab, node: str, disk: str, group: str) -> None:
     """Copy a node's system to a new volume group on a disk, from which it boots next. Its first own disk is /boot."""
-    script = _MOVE_ROOT.format(
-        with_hooks=" ".join(_WITH_HOOKS), group=group, disk=disk, root=_path(group, "root"), loader=uml.LOADER
-    )
+    script = _MOVE_ROOT.format(group=group, disk=disk, root=_path(group, "root"), loader=uml.LOADER)
     lab.ask(node, script, timeout=SECONDS)
 
 

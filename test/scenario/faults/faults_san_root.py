@@ -42,20 +42,23 @@ _FILES = {
     "/etc/initramfs-tools/modules": "iscsi_tcp\nsd_mod\ndm_multipath\ndm_service_time\nscsi_dh_alua\n",
     "/etc/initramfs-tools/scripts/init-premount/storage-nics": _STORAGE_NICS,
 }
-_MULTIPATH = """set -e; apt-get -qq install multipath-tools-boot; apt-get -qq install --reinstall open-iscsi
-systemctl restart multipathd; udevadm wait --timeout=60 {disk}"""
+_PACKAGES = ("open-iscsi", "multipath-tools-boot")
 
 
 def prepare(lab: Lab) -> None:
     """Move the system of blank nodes to their own LUNs, and boot them from there."""
-    debian.offer(lab, "trixie", "install", *booted.OFFERED, "open-iscsi", "multipath-tools-boot")
+    debian.offer(lab, "trixie", "install", *booted.OFFERED, *_PACKAGES)
 
     def rebuild(node: str) -> None:
         host = lab.pillar["nodes"][node]["address"].rpartition(".")[2]
         for path, text in _FILES.items():
             ssh.send(lab.run, node, text.format(host=host).encode(), "install", "-D", "/dev/stdin", path)
         disk = f"/dev/disk/by-id/dm-uuid-mpath-{_WWIDS[node]}"
-        lab.ask(node, f"{debian.using('trixie')}; {_MULTIPATH.format(disk=disk)}", timeout=booted.SECONDS)
+        lab.ask(node, debian.using("trixie"), timeout=booted.SECONDS)
+        booted.install(lab, node, *_PACKAGES)
+        lab.ask(
+            node, f"systemctl restart multipathd; udevadm wait --timeout=60 {disk}", timeout=booted.SECONDS
+        )
         booted.move_root(lab, node, disk, _GROUP)
 
     of_each(lab.nodes, rebuild)

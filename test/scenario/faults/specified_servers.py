@@ -54,7 +54,7 @@ def prepare(lab: Lab) -> None:
     lab.ask(lab.array, "systemctl start lab-wiring")
 
     def rebuild(node: str) -> None:
-        lab.ask(node, "apt-get -qq install ethtool", timeout=booted.SECONDS)
+        booted.install(lab, node, "ethtool")
         _wire(lab, node, _CABLES)
         lab.ask(node, _NETPLAN.replace("NUMBER", lab.pillar["nodes"][node]["address"].rpartition(".")[2]))
         booted.move_root(lab, node, "/dev/ubdd", GROUP)
