@@ -20,7 +20,8 @@ class Resets:
 
     def __init__(self, now: float, left: frozenset[Connection]) -> None:
         self._cut_off: dict[str, frozenset[Connection]] = {}
-        self._recent: deque[frozenset[Connection]] = deque(maxlen=_LOOKS_UNTIL_NOTICED)
+        self._live: frozenset[Connection] = frozenset()
+        self._just_ended: deque[frozenset[Connection]] = deque(maxlen=_LOOKS_UNTIL_NOTICED)
         self._begin(now, left)
 
     def _begin(self, now: float, left: frozenset[Connection]) -> None:
@@ -34,9 +35,11 @@ class Resets:
 
     def follow(self, now: float, live: frozenset[Connection], lost_vips: Set[str]) -> None:
         """Keep the connections of VIPs whose network is lost. When it returns, begin anew with those that ended."""
-        self._recent.append(live)
+        self._just_ended.append(self._live - live)
+        self._live = live
         for vip in lost_vips - self._cut_off.keys():
-            self._cut_off[vip] = frozenset(one for one in self._left.union(*self._recent) if one.vip == vip)
+            known = live.union(self._left, *self._just_ended)
+            self._cut_off[vip] = frozenset(one for one in known if one.vip == vip)
         for vip in self._cut_off.keys() - lost_vips:
             if ended := self._cut_off.pop(vip) - live:
                 self._begin(now, self._left | ended)

@@ -145,7 +145,7 @@ def _clones(document: Document, facts: Facts) -> Iterator[Finding]:
     if bond and _is_new(document, facts) and all(ids) and len(set(ids)) < len(ids):
         found = f"both nodes have the same /etc/machine-id, so both ends of the bond {bond.name} would get one MAC address"
         remedy = "on one node, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup`, and reboot it"
-        yield Finding("cluster", "identity", "", found, remedy)
+        yield Finding("cluster", "network", "", found, remedy)
 
 
 def _single_cpus(document: Document, systems: Facts) -> Iterator[str]:
