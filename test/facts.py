@@ -22,6 +22,7 @@ def system(node: str, **other: Any) -> dict[str, Any]:
     free = {"number_of_name": None, "name_of_number": None}
     return {
         "hostname": node,
+        "machine_id": f"{last:032x}",
         "time": 1000.0,
         "salt": "3008.3",
         "core": VERSION,
