@@ -56,7 +56,7 @@ def reach(run: RunDir, topology: Topology, node: Node, deadline: float, progress
     progress(f"{node.name} answers ssh")
     if node.role == "node":
         _until(run, node, deadline, lambda: _sees_luns(run, topology, node), "does not see every path to its LUNs")
-        progress(f"{node.name} sees {sum(lun.is_seen_by(node) for lun in topology.luns)} LUNs over {len(topology.iscsi.portals)} paths each")
+        progress(f"{node.name} sees {len(topology.luns_of(node))} LUNs over {len(topology.iscsi.portals)} paths each")
 
 
 def _until(run: RunDir, node: Node, deadline: float, condition: Callable[[], bool], otherwise: str) -> None:
@@ -84,8 +84,7 @@ def _sees_luns(run: RunDir, topology: Topology, node: Node) -> bool:
     done = ssh.call(run, node.name, "sh", "-c", _WWIDS, check=False, timeout=_TRY_SECONDS)
     paths = Counter(done.stdout.split())
     # multipath writes "3" (for naa) where sysfs writes "naa.".
-    offered = [lun for lun in topology.luns if lun.is_seen_by(node)]
-    return all(paths[f"naa.{lun.wwid[1:]}"] == len(topology.iscsi.portals) for lun in offered)
+    return all(paths[f"naa.{lun.wwid[1:]}"] == len(topology.iscsi.portals) for lun in topology.luns_of(node))
 
 
 def _minions_answer(run: RunDir, topology: Topology) -> bool:

@@ -95,7 +95,7 @@ def _saveconfig(topology: Topology) -> dict[str, object]:
                 "mapped_luns": [
                     {"index": i, "tpg_lun": i, "write_protect": False}
                     for i, lun in enumerate(topology.luns)
-                    if lun.is_seen_by(node)
+                    if lun in topology.luns_of(node)
                 ],
             }
             for node in topology.of_role("node")

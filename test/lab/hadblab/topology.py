@@ -92,10 +92,6 @@ class Lun:
     serial: str
     only_for: str = ""
 
-    def is_seen_by(self, node: Node) -> bool:
-        """Return whether the array offers it to a node."""
-        return self.only_for in ("", node.name)
-
     @property
     def wwid(self) -> str:
         """What the nodes' multipath calls the disk: LIO makes it from the serial."""
@@ -137,6 +133,10 @@ class Topology:
     def disks(self) -> tuple[Lun, ...]:
         """The LUNs that are disks of the array; all others are files of its own, which nothing here can look into."""
         return self.luns[:_DISKS]
+
+    def luns_of(self, node: Node) -> list[Lun]:
+        """Return the LUNs that the array offers to a node."""
+        return [lun for lun in self.luns if lun.only_for in ("", node.name)]
 
     def of_role(self, role: str) -> tuple[Node, ...]:
         """Return the nodes of one role, in document order."""

@@ -5,21 +5,18 @@ from __future__ import annotations
 import time
 from functools import partial
 
-import yaml
-
+from documents import load
 from hadblab import ssh
 from scenario import debian
 from scenario.at_once import of_each
 from scenario.faults import booted, faults
 from scenario.faults.faults_monitor import wait_ok
 from scenario.faults.faults_node import reboot
-from scenario.lab import CHECKOUT, Lab
+from scenario.lab import Lab
 from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
 
-_EXAMPLE = yaml.safe_load((CHECKOUT / "docs/examples/root-on-san.sls").read_text(encoding="utf-8"))["hadb"][
-    "storage"
-]
+_EXAMPLE = load("docs/examples/root-on-san.sls")["hadb"]["storage"]
 PILLAR = {f"hadb:storage:{key}": _EXAMPLE[key] for key in ("multipath", "lvm")}
 _WWIDS = dict(zip(("db1", "db2"), _EXAMPLE["multipath"]["extra_wwids"], strict=True))
 SERIALS = {node: wwid.removeprefix("36001405").ljust(32, "0") for node, wwid in _WWIDS.items()}
