@@ -12,7 +12,7 @@ from bench.against.report import TODAY
 from bench.cases import OURS
 from bench.native import report as native
 from bench.peer.cases import FAST, FROZEN, KILLED, POWER, SWITCHOVER, TENFOLD
-from pages import filled, table
+from pages import filled, spread, table
 from scenario.chaos import chaos_record
 from scenario.results import RELEASE
 from scenario.verdict.invariants import OVER_BUDGET
@@ -107,7 +107,7 @@ def _downtimes() -> Iterator[Sequence[str]]:
 
 
 def _seconds(some: Sequence[float]) -> str:
-    return native.spread(some, 1, " s")
+    return spread(some, 1, " s")
 
 
 def _counts() -> Iterator[tuple[str, str]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from statistics import median
 
 
 def filled(page: str, name: str, block: str) -> str:
@@ -23,3 +24,13 @@ def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     """Return a Markdown table. A short row ends in empty cells."""
     padded = ([*row, *[""] * (len(head) - len(row))] for row in (head, ["---"] * len(head), *rows))
     return "\n".join(f"| {' | '.join(map(str, row))} |" for row in padded)
+
+
+def spread(some: Sequence[float], digits: int = 0, unit: str = "") -> str:
+    """Return the median, with the lowest and highest value if these differ."""
+    if not some:
+        return ""
+    middle, low, high = (
+        f"{one:.{digits if one < 100 else 0}f}" for one in (median(some), min(some), max(some))
+    )
+    return f"{middle}{unit}" if low == high else f"{middle}{unit} ({low}-{high})"

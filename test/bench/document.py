@@ -38,9 +38,8 @@ def _keep_native() -> None:
     )
     both = {part: kept[part] | last[part] for part in ("about", "found")}
     results.KEPT_NATIVE.write_text(json.dumps(both) + "\n", encoding="utf-8")
-    heading = "Measured {when} at commit {commit}, beside the release {release}. {machine}.".format(
-        **both["about"]
-    )
+    release = ", beside the release {release}" if report.RELEASE in both["about"] else ""
+    heading = f"Measured {{when}} at commit {{commit}}{release}. {{machine}}.".format(**both["about"])
     put("native", f"{heading}\n\n{report.markdown(both['found'])}")
 
 

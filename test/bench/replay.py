@@ -13,10 +13,10 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from statistics import median
 
 from backup_site import PLACE, Site
 from database_chroot import Node, small
+from pages import spread
 from plain_server import PlainServer, blocks
 
 from bench.document import put
@@ -90,10 +90,6 @@ def _measure(commits: int, work: Path, template: Path) -> dict[str, list[float]]
     return found
 
 
-def _cell(figures: list[float], digits: int = 0) -> str:
-    return f"{median(figures):.{digits}f} ({min(figures):.{digits}f}-{max(figures):.{digits}f})"
-
-
 def _table(columns: dict[int, dict[str, list[float]]]) -> str:
     def ratios(one: dict[str, list[float]], name: str) -> list[float]:
         return [theirs / ours for theirs, ours in zip(one[name], one["ours"], strict=True)]
@@ -101,15 +97,15 @@ def _table(columns: dict[int, dict[str, list[float]]]) -> str:
     rows = {
         "one-row commits": [f"{commits:,}" for commits in columns],
         "---": ["---"] * len(columns),
-        "seconds that they add to a restore": [_cell(one["ours"], 1) for one in columns.values()],
-        "commits a second": [_cell([commits / s for s in one["ours"]]) for commits, one in columns.items()],
+        "seconds that they add to a restore": [spread(one["ours"], 1) for one in columns.values()],
+        "commits a second": [spread([commits / s for s in one["ours"]]) for commits, one in columns.items()],
         "that rate / a plain replica's (>= 0.9)": [
-            _cell(ratios(one, "plain"), 2) for one in columns.values()
+            spread(ratios(one, "plain"), 2) for one in columns.values()
         ],
         "/ that of a replica which does not sync": [
-            _cell(ratios(one, "unsynced"), 2) for one in columns.values()
+            spread(ratios(one, "unsynced"), 2) for one in columns.values()
         ],
-        "MiB of memory, with the trial server": [_cell(one["memory"]) for one in columns.values()],
+        "MiB of memory, with the trial server": [spread(one["memory"]) for one in columns.values()],
     }
     return "".join(f"| {' | '.join([name, *cells])} |\n" for name, cells in rows.items())
 

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import NoReturn
 
 from hadblab.errors import LabError
@@ -25,6 +25,17 @@ def prepare(name: str) -> None:
     """
     os.environ.setdefault("HADB_LAB", name)
     signal.signal(signal.SIGTERM, _interrupt)
+
+
+def carry_out(program: str, work: Callable[[], Sequence[str]]) -> int:
+    """Return the exit status of some work, which returns its problems. Says what went wrong."""
+    try:
+        problems = work()
+    except KeyboardInterrupt:
+        return say(program, "interrupted", INTERRUPTED)
+    except TROUBLE as error:
+        return say(program, said(error), FAILED)
+    return say(program, "; ".join(problems), FAILED) if problems else 0
 
 
 def progress() -> Callable[[str], None]:

@@ -19,8 +19,8 @@ import time
 from collections.abc import Callable, Collection, Sequence
 
 from hadb_core.monitor.packets import Connection
-from hadb_core.monitor.unanswered import Syns, is_gated
-from hadb_core.port import bpf, sockets, tap
+from hadb_core.monitor.unanswered import Syns
+from hadb_core.port import bpf, instance, sockets, tap
 
 _SYNS = (
     (bpf.LOAD_BYTE_AT_X, 0, 0, 13),
@@ -128,7 +128,7 @@ class Relay:
         held = set(filter(sockets.is_local, {one.destination[0] for one in ours}))
         # A switch may flood a SYN that the peer answers.
         unanswered = [one for one in ours if one.destination[0] not in held and one.addressed_to]
-        gated = set(filter(is_gated, held))
+        gated = set(filter(instance.is_gated, held))
         for one in (*unanswered, *(one for one in ours if one.destination[0] in gated)):
             self._keep(one)
         for word, some in (

@@ -6,7 +6,6 @@ A client repeats its SYN at ever longer intervals, so by itself it may come as l
 from __future__ import annotations
 
 import contextlib
-import os
 import socket
 import threading
 import time
@@ -83,7 +82,7 @@ class Forwarder:
     def _follow_claims(self) -> None:
         for mac in packets.claims(self._nic, self._vip):
             if sockets.is_local(self._vip):
-                if is_gated(self._vip) and self._syns.connections():
+                if instance.is_gated(self._vip) and self._syns.connections():
                     continue
                 # The VIP has come back, so its clients connect by themselves.
                 self._syns.take()
@@ -98,11 +97,6 @@ class Forwarder:
             for packet in filter(None, map(with_checksum, self._syns.take())):
                 link.sendto(packet, (self._nic, protocol, 0, 0, mac))
                 time.sleep(_PACE)
-
-
-def is_gated(vip: str) -> bool:
-    """Return whether a drain drops the SYNs for a VIP."""
-    return os.path.exists(instance.gate_file(vip))  # noqa: PTH110 - for each batch of SYNs
 
 
 def with_checksum(packet: bytes) -> bytes:

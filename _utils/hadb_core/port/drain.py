@@ -189,6 +189,8 @@ class Drain:
         asked_at = time.monotonic()
         rows = self._server.rows(_BUSY)
         self._read_at = time.monotonic()
+        # The server may give a client's name instead of its address. Two clients with one port count as one, so the
+        # drain waits for the work of both.
         by_port = {
             _client_port(host) or f"socket {number}": Work(
                 f"session {number} of {user}@{host}", began, int(seconds)

@@ -11,9 +11,8 @@ from collections.abc import Callable, Iterator, Sequence
 from hadb_core.port import bpf, instance, sockets
 
 _KEEPER_NAME = "hadb-drain"  # as in ocf:hadb:address
-_LONGEST_WAIT = (
-    5.0  # s for Pacemaker to begin a VIP's stop; after that, clients go on and the stop drains again
-)
+# Seconds for Pacemaker to begin a VIP's stop. After that, clients go on and the stop drains again.
+_LONGEST_WAIT = 5.0
 _POLL = 0.05  # s; no client waits for it
 
 
@@ -44,7 +43,7 @@ def declare_drained(vips: Sequence[str], keeper: int) -> None:
 def wait_until_left(vips: Sequence[str], is_called_off: Callable[[], object] = bool) -> None:
     """Return when the agents have removed the VIPs, and with them the gates' files, or have not done so in time."""
     began = time.monotonic()
-    while here := {vip for vip in vips if os.path.exists(instance.gate_file(vip)) and sockets.is_local(vip)}:
+    while here := {vip for vip in vips if instance.is_gated(vip) and sockets.is_local(vip)}:
         is_stopping = not here.isdisjoint(instance.leaving())
         if is_called_off() or time.monotonic() - began > _LONGEST_WAIT * (2 if is_stopping else 1):
             return

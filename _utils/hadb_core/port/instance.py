@@ -96,6 +96,11 @@ def gate_file(vip: str) -> str:
     return f"{STATE}/{vip}.gate"
 
 
+def is_gated(vip: str) -> bool:
+    """Return whether a drain drops the SYNs for a VIP."""
+    return os.path.exists(gate_file(vip))
+
+
 def detach() -> None:
     """Let this process outlast the action of the agent that has started it."""
     os.setsid()

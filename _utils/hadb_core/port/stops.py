@@ -20,7 +20,7 @@ def leave(ours: Instance) -> int:
         drain.thin_out()
     gates.become_keeper()
     with drain.paused():
-        print(drain.close_the_rest(), flush=True)
+        _close_the_rest(drain)
         drain.reset_waiting()
         if keeper := os.fork():
             gates.declare_drained(vips, keeper)
@@ -35,5 +35,10 @@ def stop(ours: Instance, command: Sequence[str]) -> int:
     drain = Drain(ours, ours.vips)
     drain.log_in(_LONGEST_LOGIN)
     with drain.paused():
-        print(drain.close_the_rest(), flush=True)
+        _close_the_rest(drain)
         return os.spawnvp(os.P_WAIT, command[0], list(command))
+
+
+def _close_the_rest(drain: Drain) -> None:
+    if cut_off := drain.close_the_rest():
+        print(f"the drain has cut off {cut_off}", flush=True)

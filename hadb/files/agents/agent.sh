@@ -101,7 +101,7 @@ port() {
     if [ "$port_status" != 0 ]; then
         log warning "port $1: ${port_said:-no end within $port_limit s}"
     elif [ "$port_said" ]; then
-        log warning "the drain has cut off $port_said"
+        log warning "$port_said"
     fi
     return "$port_status"
 }

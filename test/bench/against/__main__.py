@@ -39,16 +39,10 @@ def main(words: list[str]) -> int:
         return _say(str(error), long_run.USAGE)
     long_run.prepare("bench")
     runs: dict[str, list[Run]] = {}
-    try:
-        _compare(release, chosen.cases, chosen.rounds, runs, long_run.progress())
-    except KeyboardInterrupt:
-        return _say("interrupted", long_run.INTERRUPTED)
-    except long_run.TROUBLE as error:
-        return _say(long_run.said(error), long_run.FAILED)
-    finally:
-        print(f"{report.markdown(runs, release.name)}\n\nlogs of each run: {_DIRECTORY}/")
-    problems = report.problems(runs)
-    return _say("; ".join(problems), long_run.FAILED) if problems else 0
+    compare = partial(_compare, release, chosen.cases, chosen.rounds, runs, long_run.progress())
+    status = long_run.carry_out("bench", compare)
+    print(f"{report.markdown(runs, release.name)}\n\nlogs of each run: {_DIRECTORY}/")
+    return status
 
 
 def _compare(
@@ -57,8 +51,8 @@ def _compare(
     rounds: int,
     runs: dict[str, list[Run]],
     tell: Callable[[str], None],
-) -> None:
-    """Add to ``runs``, and write the tables after each one."""
+) -> list[str]:
+    """Add to ``runs``, write the tables after each one, and return the problems."""
     tell(f"{release.name} builds the cluster")
     with released.in_place(release):
         stand = Stand(_DIRECTORY)
@@ -78,6 +72,7 @@ def _compare(
                         results.AGAINST.write_text(
                             f"{heading} Rounds: {number}.\n\n{tables}\n", encoding="utf-8"
                         )
+    return report.problems(runs)
 
 
 def _turn(lab: Lab, side: str, faults: Sequence[Fault], number: int) -> Iterator[tuple[str, Run]]:

@@ -46,8 +46,8 @@ class Bench:
         sides = {RELEASE: commit, TODAY: ""} if commit else {TODAY: ""}
         self._formulas = {side: containers.formula(_DIRECTORY / side, of) for side, of in sides.items()}
 
-    def run(self) -> None:
-        """Measure the cases. Raises LabError or AssertionError."""
+    def run(self) -> list[str]:
+        """Measure the cases, and return the problems. Raises LabError or AssertionError."""
         lab = containers.described(_DIRECTORY)
         try:
             if set(self._cases) - {MYSQL}:
@@ -61,6 +61,7 @@ class Bench:
                 self._of_mysql()
         finally:
             down(lab)
+        return report.problems(self.found)
 
     def _build(self, lab: Lab) -> None:
         for number, (side, formula) in enumerate(self._formulas.items()):
@@ -145,16 +146,9 @@ def main(words: list[str]) -> int:
         bench = Bench(chosen.commit, cases or list(_USUAL), chosen.rounds)
     except released.NotThereError as error:
         return _say(str(error), long_run.USAGE)
-    try:
-        bench.run()
-    except KeyboardInterrupt:
-        return _say("interrupted", long_run.INTERRUPTED)
-    except long_run.TROUBLE as error:
-        return _say(long_run.said(error), long_run.FAILED)
-    finally:
-        print(f"{report.markdown(bench.found) if bench.found else ''}\n\nlogs of each run: {_DIRECTORY}/")
-    problems = report.problems(bench.found)
-    return _say("; ".join(problems), long_run.FAILED) if problems else 0
+    status = long_run.carry_out("bench", bench.run)
+    print(f"{report.markdown(bench.found) if bench.found else ''}\n\nlogs of each run: {_DIRECTORY}/")
+    return status
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from statistics import median
 from typing import Any
 
-from pages import table
+from pages import spread, table
 
 from bench.against.report import TODAY
 from bench.against.steps import STEPS
@@ -55,7 +55,7 @@ def values(found: Found, case: str, side: str) -> list[float]:
 def _medians(found: Found) -> Iterator[Sequence[str]]:
     for case, title, other, target in _ROWS:
         ours, theirs = values(found, case, TODAY), values(found, case, other)
-        cells = [spread(values(found, case, side)) for side in _SIDES]
+        cells = [spread(values(found, case, side), 2) for side in _SIDES]
         if ours and theirs:
             ratio = median(ours) / median(theirs)
             is_met = ratio >= target if case == THROUGHPUT else ratio <= target
@@ -63,7 +63,7 @@ def _medians(found: Found) -> Iterator[Sequence[str]]:
         if ours:
             yield title, *cells
     if of_mysql := values(found, SWITCHOVER.id, MYSQL):
-        yield "planned switchover with MySQL 8.4, s", spread(of_mysql)
+        yield "planned switchover with MySQL 8.4, s", spread(of_mysql, 2)
 
 
 def _steps(found: Found) -> Iterator[Sequence[object]]:
@@ -81,13 +81,3 @@ def _steps(found: Found) -> Iterator[Sequence[object]]:
 
 def _failed(rounds: Sequence[Any]) -> int:
     return sum(one["failed"] for one in rounds)
-
-
-def spread(some: Sequence[float], digits: int = 2, unit: str = "") -> str:
-    """Return the median, with the lowest and highest value if these differ."""
-    if not some:
-        return ""
-    middle, low, high = (
-        f"{one:.{digits if one < 100 else 0}f}" for one in (median(some), min(some), max(some))
-    )
-    return f"{middle}{unit}" if low == high else f"{middle}{unit} ({low}-{high})"

@@ -7,6 +7,8 @@ from math import isinf
 from statistics import median
 from typing import Any, NamedTuple
 
+from pages import spread
+
 from bench.cases import OURS
 from bench.formula_verdict import ORCHESTRATION, PING_ALL
 from bench.peer import figures
@@ -47,17 +49,17 @@ def rows(found: Found) -> list[Row]:
         *(
             Row(
                 f"{FAILED_REQUESTS}: {fault.title}",
-                [_spread(found.get(f"api/{fault.id}/{side}", [])) for side in SIDES],
+                [spread(found.get(f"api/{fault.id}/{side}", [])) for side in SIDES],
             )
             for fault in OF_ALL
         ),
         Row(
             "failed connects in a switchover",
-            [_spread([run["failed_connects"] for run in _runs(found, SWITCHOVER, side)]) for side in SIDES],
+            [spread([run["failed_connects"] for run in _runs(found, SWITCHOVER, side)]) for side in SIDES],
         ),
         *(_back(found, fault) for fault in (POWER, COLD, TENFOLD)),
-        _alone("`test.ping` of all, s", _spread(pings, 1)),
-        _alone("`hadb.orch` with nothing to do, s", _spread(runs, 1), *_against(runs, pings, 5, 3)),
+        _alone("`test.ping` of all, s", spread(pings, 1)),
+        _alone("`hadb.orch` with nothing to do, s", spread(runs, 1), *_against(runs, pings, 5, 3)),
     ]
 
 
@@ -109,9 +111,3 @@ def _against(ours: Sequence[float], other: Sequence[float], target: float, aim: 
         return f"- {wanted}", OPEN
     ratio = median(ours) / median(other)
     return f"{ratio:.2f} {wanted}", PASS if ratio <= target else SHORT
-
-
-def _spread(values: Sequence[float], digits: int = 0) -> str:
-    if not values:
-        return ""
-    return f"{median(values):.{digits}f} ({min(values):.{digits}f}-{max(values):.{digits}f})"
