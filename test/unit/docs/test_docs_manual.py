@@ -106,7 +106,7 @@ def test_the_figures_are_the_measured_ones() -> None:
 def test_every_figure_of_the_readme_is_in_the_table_that_it_links_to() -> None:
     assert "(docs/performance.md#expected-downtime)" in README.partition("```")[0]
     figures = "".join(manual_figures.blocks()["docs/performance.md", mark] for mark in ("downtime", "cloud"))
-    cloud = manual_figures.cloud()["planned switchover, a cloud with default pools"]
+    (cloud,) = (one for one in manual_figures.cloud().values() if one.get("where") == "containers")
     assert f"{cloud['boots']} servers" in README and f"**{cloud['stuck']} failed**" in README
     assert set() < set(FIGURE.findall(README)) <= set(FIGURE.findall(figures))
 
