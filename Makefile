@@ -46,8 +46,10 @@ test: machine ## what CI runs: check, then a real pair is built, broken and rest
 test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; an hour
 	@HADB_COVERAGE=1 $(STEPS) $(CHECK) unit-old host orchestration-new orchestration-old untimed timed coverage images scenario
 
-faults: machine ## all that the lab can show: every fault, function and state, security, growth, adoption, upgrades; hours
-	@$(STEPS) setup faults-played upgrade upgrade-older orchestration tool-everywhere
+OLD_PYTHON := $(shell test/old-python)
+
+faults: setup $(NOVA)/.ready $(OSLO)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, in shards of half an hour; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
+	$(IMPORTS) $(PY) -m scenario.gate $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SHARDS),--shards '$(SHARDS)') $(if $(DRY_RUN),--dry-run)
 
 lint: style types ## ruff, ShellCheck, salt-lint, yamllint, types and the house rules
 
@@ -103,7 +105,6 @@ orchestration-new: venv
 orchestration-new-all: venv
 	$(VENV)/bin/pytest $(REPORT) test/orchestration
 
-OLD_PYTHON := $(shell test/old-python)
 ifdef OLD_PYTHON
 # The pure core is tested once; what touches Salt (loader, rendering, every module and state) with both.
 unit-old: $(OLD)/.ready
@@ -145,6 +146,7 @@ smoke: setup
 scenario: setup ## in the lab: refusals, an interrupted build, 26 faults and a restore
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly'
 
+# The lab's shards in one process, unrecorded: for another SITE, or a choice by PYTEST_ADDOPTS.
 faults-played: setup $(NOVA)/.ready $(OSLO)/.ready
 	HADB_FAULTS=all $(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly or faults'
 
@@ -164,7 +166,7 @@ chaos: setup ## random faults, also two at once, while a client writes. SEED=n C
 controls: setup ## break one setting after the other: does the suite go red for it? hours; CONTROLS=a,b for some
 	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m scenario.controls $(if $(CONTROLS),--only $(CONTROLS))
 
-reliability: venv ## keep the results of the last faults, controls and chaos in test/results, and update the manual's figures
+reliability: venv ## keep the results of the last controls and chaos in test/results, and update the manual's figures
 	$(IMPORTS) $(PY) -m scenario.figures
 	$(FIGURES)
 

@@ -20,11 +20,16 @@ def load(path: str) -> Any:
 
 def document(pillar: str = "test/lab/pillar.sls", release: str = "13") -> dict[str, Any]:
     """Return the complete document of a pillar file."""
+    return completed(load(pillar), release)
+
+
+def completed(pillar: dict[str, Any], release: str = "13") -> dict[str, Any]:
+    """Return the complete document of a pillar."""
     return layers(
         load("hadb/parameters/defaults.yaml"),
         load("hadb/parameters/os_family/Debian.yaml"),
         release,
-        load(pillar)["hadb"],
+        pillar["hadb"],
     )
 
 

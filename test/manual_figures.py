@@ -14,7 +14,9 @@ from bench.native import report as native
 from bench.peer.cases import FAST, FROZEN, KILLED, POWER, SWITCHOVER, TENFOLD
 from pages import filled, spread, table
 from scenario.chaos import chaos_record
-from scenario.results import RELEASE
+from scenario.gate import tries
+from scenario.gate.report import Report
+from scenario.gate.shards import SHARDS
 from scenario.verdict.invariants import OVER_BUDGET
 from scenario.verdict.verdicts import PASS
 
@@ -100,10 +102,16 @@ def _downtimes() -> Iterator[Sequence[str]]:
         if of_mysql := _seconds(native.values(in_containers, fault.id, native.MYSQL)):
             yield "the same with MySQL 8.4", "The same.", of_mysql, "", "containers"
     # A run that was only too slow counts: without it the manual would show the quick ones alone.
-    measured = [one for one in _kept("faults") if all(OVER_BUDGET in found for found in one["findings"])]
+    measured = [
+        (one.release, played)
+        for one in tries.read()
+        for played in one.scenarios
+        if all(OVER_BUDGET in found for found in played.findings)
+    ]
     for name, words in ONE_WRITER.items():
-        if outages := [one["outage"] for one in measured if one["name"] == name]:
-            yield *words, _seconds(outages), "", "fault test"
+        if runs := [(release, played.outage) for release, played in measured if played.name == name]:
+            of_the_newest = [outage for release, outage in runs if release == runs[-1][0]]
+            yield *words, _seconds(of_the_newest), "", "fault test"
 
 
 def _seconds(some: Sequence[float]) -> str:
@@ -111,17 +119,9 @@ def _seconds(some: Sequence[float]) -> str:
 
 
 def _counts() -> Iterator[tuple[str, str]]:
-    runs = _kept("faults")
-    latest = {one["name"]: one for one in runs}.values()
-    passed, writes = sum(not one["findings"] for one in latest), sum(one["writes"] for one in latest)
-    own = [one for one in runs if one.get("release") == RELEASE]
-    yield (
-        "`make faults`",
-        f"{passed} of {len(latest)} scenarios passed their last run, with {writes:,} acknowledged writes, "
-        f"on {_versions(one['commit'] for one in latest)}. Scenarios that have run on {RELEASE}: "
-        f"{len({one['name'] for one in own})}. Violations in those runs: {sum(bool(one['findings']) for one in own)}.",
-    )
-    yield "`make chaos`", _chaos(chaos_record.read(KEPT / "chaos.json")[-1])
+    yield "`make faults`", Report([one.name for one in SHARDS], tries.read(), product="").summary()
+    runs = chaos_record.read(chaos_record.KEPT)
+    yield "`make chaos`", _chaos(runs[-1]) if runs else "No run is kept."
 
 
 def _chaos(run: chaos_record.Record) -> str:
@@ -138,10 +138,6 @@ def _chaos(run: chaos_record.Record) -> str:
 def _versions(commits: Iterable[str]) -> str:
     count = len(set(commits))
     return "one version of the code" if count == 1 else f"{count} versions of the code"
-
-
-def _kept(name: str) -> list[dict[str, Any]]:
-    return list(json.loads((KEPT / f"{name}.json").read_text(encoding="utf-8")))
 
 
 def main() -> None:

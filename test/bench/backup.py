@@ -11,7 +11,6 @@ from typing import Any
 
 from scenario.client.writer import Writer
 from scenario.formula.pillars import saying
-from scenario.formula.salt_result import failed, minions
 from scenario.lab import Lab, document
 from scenario.stage import home_of
 
@@ -68,8 +67,7 @@ def measure(lab: Lab, rounds: int, directory: Path, keep: Keep, tell: Callable[[
 
 
 def _apply(lab: Lab) -> None:
-    for node, states in minions(document(lab.apply())).items():
-        assert not failed(states), f"{node}: {failed(states)}"
+    lab.repair()
     assert "result" in lab.runner("pending", "apply=True")
 
 

@@ -1,6 +1,7 @@
 """What a release has published goes on working: functions with their arguments, states, runners, SLS files, pillar keys, make targets.
 
 ``released/COMMIT.json`` lists it, as Salt's loader gave it at that commit; an argument with ``=`` may be left out.
+The newest release has all names of the earlier ones, so only its list is kept.
 """
 
 from __future__ import annotations

@@ -5,12 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
 
-from scenario import results
-from scenario.lab import Lab, commit, document
+from scenario.lab import Lab
 
 _POWER, _STILL, _HEARTBEAT = "had no power|lost its power", "stopped responding", "heartbeat link"
 _KILLED, _PATHS, _MOVED, _CRASHED = (
@@ -25,7 +21,6 @@ _BMC = r"BMC \S+ (?:does not report the power|took the command)"
 # Nothing failed that a node could have noticed.
 _NOTHING = "nothing that failed"
 _SHARE = 0.9
-_ANSWER = "why.json"
 # Until the nodes look into their journals.
 _SALT_SECONDS = 4.0
 
@@ -40,7 +35,7 @@ CAUSES: Mapping[str, str] = {
     **dict.fromkeys(
         ("active frozen", "bmc answers a login late", "formula applied in a BMC password change", "active starts anew at once", "fenced node switched on at once", "bmc lies about a frozen active"), _STILL),
     # A kernel of the lab that panics ends its machine, which is off then.
-    **dict.fromkeys(("active panics", "passive panics"), f"{_STILL}|{_POWER}"),
+    "active panics": f"{_STILL}|{_POWER}",
     **dict.fromkeys(("bmc needs 20 s to switch off", "bmc of a frozen active lost", "bmc and power of the active lost together",
                      "fencing confirmed by hand", "password changed at the bmc"), _BMC),
     **dict.fromkeys(
@@ -62,8 +57,7 @@ CAUSES: Mapping[str, str] = {
                      "pacemaker-controld killed", "pacemaker-execd killed", "pacemaker-schedulerd killed"), _CRASHED),
     **dict.fromkeys(("planned switchover", "server setting misspelt in the pillar", "filesystem in use at a stop", "announcement of the address lost",
                      "path of the new active returns"), _MOVED),
-    **dict.fromkeys(("active shut down by its administrator", "active rebooted by its administrator", "node replaced by a blank machine",
-                     "passive rebooted by its administrator"), _SHUT),
+    **dict.fromkeys(("active rebooted by its administrator", "node replaced by a blank machine"), _SHUT),
     **dict.fromkeys(("root filesystem of the active full", "disk full when the configuration changes"),
                     "root filesystem of .* was full"),
     **dict.fromkeys(("second server started on the passive", "active without processor time", "volume taken by hand on the passive",
@@ -75,8 +69,7 @@ CAUSES: Mapping[str, str] = {
                      "clients of both lost"), "lost the client network"),
     **dict.fromkeys(("array pauses for two minutes", "paths of both lost and back unevenly",
                      "filesystem frozen under the general log"), "storage stalled"),
-    **dict.fromkeys(("split brain, slow bmcs", "split brain, nothing mounted, slow bmcs",
-                     "split brain, nothing mounted, quick bmcs"), _HEARTBEAT),
+    **dict.fromkeys(("split brain, slow bmcs", "split brain, nothing mounted, slow bmcs"), _HEARTBEAT),
     **dict.fromkeys(("long transaction at a switchover", "hot pages after a power cut",
                      "split brain, bmcs slower than the delay"), f"{_POWER}|{_STILL}"),
     **dict.fromkeys(("concurrent updates of one row", "index larger than tmp"), _NOTHING),
@@ -107,41 +100,23 @@ CAUSES: Mapping[str, str] = {
     "volume group given to another host": "belongs to 'thief'",
     "data directory full": "volume of the database was full",
     "active out of memory": "no memory left",
+    **dict.fromkeys(("power cut under young connections", "power cut behind a firewall", "power cut behind nat"), _POWER),
+    **dict.fromkeys(("unseen, holders of the volume", "unseen, the redo log is moved away", "unseen, the binlogs are removed"), _MOVED),
+    **dict.fromkeys(("unseen, all disks lost, active is dc", "unseen, all disks lost, passive is dc"), f"lacked its LUNs|{_PATHS}"),
+    "unseen, ptrace forbidden": _NOTHING,
     "server refuses to start": "refused its configuration",
 }  # fmt: skip
 
 
-@dataclass(frozen=True)
-class Answer:
-    """What was said after a scenario, whether that names its cause, and with what code."""
-
-    scenario: str
-    said: str
-    named: bool
-    commit: str
-
-
-def ask(lab: Lab, scenario: str, seconds: float) -> None:
-    """Keep what hadb says of that which happened in the last seconds."""
-    days = (seconds + _SALT_SECONDS) / 86400
-    done = lab.verb("salt-run", "--out=json", "hadb.why", f"days={days:.6f}", check=False)
-    kept = {"scenario": scenario, "commit": commit(), "told": document(done)}
-    (results.place(scenario) / _ANSWER).write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
-
-
-def answers(build: Path = results.BUILD) -> list[Answer]:
-    """Return the last answer about each scenario that was played, in this run or one before."""
-    kept = [json.loads(path.read_text(encoding="utf-8")) for path in sorted(build.glob(f"*/{_ANSWER}"))]
-    return [_answer(one["scenario"], one["commit"], one["told"]) for one in kept]
-
-
-def _answer(scenario: str, code: str, told: Mapping[str, Any]) -> Answer:
-    said = str(told.get("cause") or told.get("error") or json.dumps(told))
-    return Answer(scenario, said, names(scenario, said), code)
+def ask(lab: Lab, seconds: float) -> str:
+    """Return the cause that hadb gives for what happened in the last seconds."""
+    told = lab.runner("why", f"days={(seconds + _SALT_SECONDS) / 86400:.6f}")
+    return str(told.get("cause") or told.get("error") or json.dumps(told))
 
 
 def names(scenario: str, said: str) -> bool:
     """Return whether what was said names the cause that was played."""
+    scenario = scenario.partition(", on the site ")[0]
     wanted = _POWER if scenario.startswith("unfit,") else CAUSES.get(scenario)
     return bool(wanted and re.search(wanted, said))
 

@@ -16,16 +16,17 @@ from scenario import results, sites  # noqa: E402 - the lab's name must be known
 from scenario.faults import fault_cases  # noqa: E402 - the lab's name must be known before the lab is looked for
 from scenario.faults.scenarios import EVERYTHING  # noqa: E402
 from scenario.formula import released  # noqa: E402
+from scenario.gate import shards  # noqa: E402
 from scenario.lab import Lab, commit  # noqa: E402
 from scenario.progress import speaker  # noqa: E402
 from scenario.results import Result  # noqa: E402
-from scenario.session import Session, down, up  # noqa: E402
+from scenario.session import Session, down, from_snapshot, up  # noqa: E402
 from scenario.verdict.verdicts import verdict  # noqa: E402
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Order the files that share a lab: those for blank nodes first, those that take the lab down last."""
-    items.sort(key=lambda item: item.get_closest_marker("position", pytest.mark.position(0).mark).args)
+    """Give the files that share a lab the order of their shards, which begins with those for blank nodes."""
+    items.sort(key=lambda item: shards.place(item.path.name))
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -41,8 +42,11 @@ def session() -> Iterator[Session]:
     """The lab, up; taken down at the end unless HADB_SCENARIO_KEEP=1."""
     lab = sites.chosen_lab()
     # State events cost a tenth of a second a state. What looks for secrets looks at them too.
-    yield up(lab, *([] if EVERYTHING else ["--no-state-events"]))
-    down(lab)
+    start = from_snapshot if os.environ.get(shards.FROM_SNAPSHOT) else up
+    try:
+        yield start(lab, *([] if EVERYTHING else ["--no-state-events"]))
+    finally:
+        down(lab)
 
 
 @pytest.fixture
@@ -63,6 +67,23 @@ def converged(session: Session) -> Lab:
     return session.converged()
 
 
+@pytest.fixture(scope="module")
+def pair(session: Session) -> Lab:
+    """A whole cluster that a file's tests share, as with Nova's tables in it. The next file starts from the snapshot."""
+    lab = session.converged()
+    session.touched()
+    return lab
+
+
+@pytest.fixture
+def extended(session: Session, request: pytest.FixtureRequest) -> Iterator[Callable[..., Lab]]:
+    """:meth:`Session.extended`. After a failure, the next test starts from the snapshot."""
+    failures = request.session.testsfailed
+    yield session.extended
+    if request.session.testsfailed > failures:
+        session.touched()
+
+
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Print the table of scenarios."""
     table = results.BUILD / "table.txt"
@@ -70,20 +91,12 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.section("scenarios")
         terminalreporter.write(table.read_text(encoding="utf-8"))
         terminalreporter.section("fault cases")
-        verdicts = fault_cases.verdicts_of([(result.cases, verdict(result.findings)) for result in _played], _tests)
-        for line in fault_cases.report(verdicts, everything=EVERYTHING):
+        verdicts = fault_cases.verdicts_of((result.cases, verdict(result.findings)) for result in _played)
+        for line in fault_cases.report(verdicts):
             terminalreporter.write_line(line)
 
 
-def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    """Take down which tests passed: some play fault cases, as scenarios do."""
-    if report.when == "call" or report.failed:
-        name = fault_cases.key_of(report.nodeid)
-        _tests[name] = report.passed and _tests.get(name, True)
-
-
 _played: list[Result] = []
-_tests: dict[str, bool] = {}
 
 
 @pytest.fixture
@@ -99,14 +112,14 @@ def code() -> str:
 
 
 @pytest.fixture
-def record(say: Callable[[str], None], code: str) -> Callable[[Result], None]:
+def record(say: Callable[[str], None]) -> Callable[[Result], None]:
     """Take a scenario's result into the table, and say it at once."""
 
     def take(result: Result) -> None:
         # Results are kept by name, and another site's must not replace those of the lab's own.
         site = sites.chosen()
         name = result.name if site is sites.SITES[0] else f"{result.name}, on the site {site.name}"
-        _played.append(replace(result, name=name, commit=code))
+        _played.append(replace(result, name=name))
         results.write(_played)
         say(result.line)
 

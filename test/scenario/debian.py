@@ -7,6 +7,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+import mysql8
+
 from hadblab import image_repo, ssh
 from hadblab.image_root import BUILD_SECONDS, MIRROR
 from hadblab.run import run
@@ -85,3 +87,11 @@ def _apt(suite: str, status: bytes) -> Iterator[tuple[list[str], Path]]:
         apt = ["apt-get", "-qq", "--yes", *(f"--option={name}={value}" for name, value in places.items())]
         run([*apt, "update"], timeout=BUILD_SECONDS)
         yield apt, home / "archives"
+
+
+def offer_mysql(lab: Lab) -> None:
+    """Let blank nodes find MySQL 8.4."""
+    offer(lab, "trixie", "install", *mysql8.DEPENDS)
+    send(lab, "mysql", mysql8.packages("mysql-8.4"))
+    for node in lab.nodes:
+        lab.ask(node, f"{using('trixie')}; {using('mysql')}")

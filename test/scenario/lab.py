@@ -8,7 +8,9 @@ import shlex
 import subprocess
 import sys
 import time
+from collections import ChainMap
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
@@ -20,7 +22,7 @@ from hadblab import power, ssh, up
 from hadblab.errors import LabError
 from hadblab.run import run as run_command
 from hadblab.rundir import RunDir, locate, read_record
-from scenario.formula.salt_result import minions
+from scenario.formula.salt_result import failed, minions
 from scenario.timeline.deeds import LAB, Deed
 from scenario.verdict import events
 from scenario.verdict.sample import MOUNT, SERVER, VOLUME
@@ -28,7 +30,7 @@ from scenario.verdict.status import Status, epoch, parse
 from scenario.wait import until
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-_PRODUCT = ("hadb", "_*")
+PRODUCT = ("hadb", "_*")
 FRONT_END = CHECKOUT / "test/lab/lab"
 PILLAR = CHECKOUT / "test/lab/pillar.sls"
 DEFAULTS = CHECKOUT / "hadb/parameters/defaults.yaml"
@@ -46,6 +48,8 @@ ASK_SECONDS = 30.0
 # Of a node that boots the first packets are lost, and TCP sends the next ones after 1, 2, 4 and 8 s (RFC 6298, 5.5): who asks
 # again and again does better with a connection begun anew.
 _IMPATIENT = ("-o", "ConnectTimeout=3")
+# A minion that connects after a job was published never gets it, so the question is repeated.
+_MINION_ANSWER_SECONDS = 15.0
 _END_SECONDS = 20.0
 _END_POLL = 0.02
 # A service that does not end is killed after 90 s.
@@ -237,16 +241,50 @@ class Lab:
         said = (str(value) for key, value in self.runner("verify").items() if key != "findings")
         return {one for one in said if not is_lone_level(one)}
 
-    def apply(self, *words: str, target: str = "db*") -> CompletedProcess[str]:
-        """Run ``state.apply hadb`` on nodes; the result may be a failure."""
-        return self.verb("salt", "--out=json", "--static", "-t", "60", target, "state.apply", "hadb", *words, check=False,
-                         timeout=ORCHESTRATION_SECONDS)  # fmt: skip
+    def job(self, function: str, *words: str, on: Sequence[str] = (), check: bool = True) -> CompletedProcess[str]:
+        """Run a Salt job on nodes, by default on both, as soon as their minions answer and run no states.
+
+        Raises AssertionError when it fails or a minion is silent, while ``check`` is set.
+        """
+        self.wait_minions(on)
+        done = self.publish(function, *words, on=on, seconds=ORCHESTRATION_SECONDS)
+        assert not (check and done.returncode), f"{function}: {done.stdout[-2000:]}{done.stderr[-2000:]}"
+        return done
+
+    def wait_minions(self, nodes: Sequence[str] = ()) -> None:
+        """Wait until the minions of nodes, by default of both, answer and run no states. Raises TooLateError."""
+        def are_idle() -> bool:
+            answers = self.publish("state.running", on=nodes, seconds=_MINION_ANSWER_SECONDS).stdout
+            with suppress(ValueError):
+                return bool(json.loads(answers) == {node: [] for node in nodes or self.nodes})
+            return False
+
+        until(are_idle, ORCHESTRATION_SECONDS, f"a minion of {', '.join(nodes or self.nodes)} is silent, or runs states")
+
+    def publish(self, *words: str, on: Sequence[str], seconds: float) -> CompletedProcess[str]:
+        """Start a job at once, and return its results as one JSON document by minion. A silent one has a text there.
+
+        A busy minion has ``seconds``: with Salt's own timeout, the command would give it up while the job goes on.
+        """
+        # With --static, Salt would make one document itself, but leave out silent minions and always exit with 0.
+        options = ("--out=json", "--out-indent=-1", f"--timeout={seconds:.0f}", "--list", ",".join(on or self.nodes))
+        done = self.verb("salt", *options, *words, check=False, timeout=seconds + VERB_SECONDS)
+        with suppress(ValueError):
+            done.stdout = json.dumps(dict(ChainMap(*map(json.loads, done.stdout.splitlines()))), indent=4)
+        return done
+
+    def apply(self, *words: str, on: Sequence[str] = ()) -> CompletedProcess[str]:
+        """Run ``state.apply hadb`` on nodes, by default on both; the result may be a failure."""
+        return self.job("state.apply", "hadb", *words, on=on, check=False)
+
+    def repair(self) -> None:
+        """Run ``state.apply hadb`` on both nodes. Raises AssertionError with the states that failed."""
+        for node, states in minions(document(self.apply())).items():
+            assert not failed(states), f"{node}: {failed(states)}"
 
     def sls(self, node: str, *names: str) -> dict[str, Any]:
         """Apply SLS files on a node and return their states. Raises AssertionError when there are none."""
-        done = self.verb("salt", "--out=json", "--static", "-t", "60", node, "state.sls", ",".join(names), check=False,
-                         timeout=ORCHESTRATION_SECONDS)  # fmt: skip
-        return minions(document(done))[node]
+        return minions(document(self.job("state.sls", ",".join(names), on=[node], check=False)))[node]
 
     def _note(self, where: str, words: str) -> None:
         self.deeds.append(Deed(time.monotonic(), where, words))
@@ -269,8 +307,8 @@ def commit() -> str:
     """Return the last commit that changed what a site installs: documents and tests make no new version."""
     git = ["git", "-C", str(CHECKOUT)]
     try:
-        last = run_command([*git, "log", "-1", "--format=%h", "--", *_PRODUCT], timeout=ASK_SECONDS).stdout.strip()
-        edited = run_command([*git, "status", "--porcelain", "--", *_PRODUCT], timeout=ASK_SECONDS).stdout
+        last = run_command([*git, "log", "-1", "--format=%h", "--", *PRODUCT], timeout=ASK_SECONDS).stdout.strip()
+        edited = run_command([*git, "status", "--porcelain", "--", *PRODUCT], timeout=ASK_SECONDS).stdout
         return f"{last}-dirty" if edited else last
     except LabError:
         return "unknown"

@@ -9,6 +9,7 @@ from pathlib import Path
 from hadb_core import VERSION
 
 BUILD = Path(__file__).resolve().parents[2] / "build/scenario"
+KEPT = BUILD.parents[1] / "test/results"
 # What the runs of this checkout count for: "1.2" from 1.2.0.dev0 on.
 RELEASE = ".".join(VERSION.split(".")[:2])
 
@@ -25,8 +26,10 @@ class Result:
         Seconds, with the wait until the cluster was whole again.
     cases
         What of ``fault_cases.CASES`` was played.
-    commit
-        Of which version of the formula.
+    budget
+        Seconds that the outage was allowed.
+    cause
+        What ``hadb.why`` said afterwards; empty if it was not asked.
     """
 
     name: str
@@ -37,7 +40,8 @@ class Result:
     writes: int = 0
     samples: int = 0
     cases: tuple[str, ...] = ()
-    commit: str = ""
+    budget: float = 0.0
+    cause: str = ""
 
     @property
     def line(self) -> str:
@@ -59,6 +63,11 @@ def clock(seconds: float) -> str:
 def place(name: str, build: Path = BUILD) -> Path:
     """Return the directory of a scenario."""
     return build / name.replace(" ", "-")
+
+
+def read(file: Path) -> list[Result]:
+    """Return the results in a ``results.json``."""
+    return [Result(**one) for one in json.loads(file.read_text(encoding="utf-8"))]
 
 
 def write(results: list[Result], directory: Path = BUILD) -> None:

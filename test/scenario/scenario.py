@@ -9,7 +9,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from hadblab.errors import LabError
-from scenario import results
+from scenario import budgets, results
+from scenario.budgets import Budget
+from scenario.client.client import ANSWER_SECONDS
 from scenario.client.client_log import ClientLog
 from scenario.client.pool import Pool
 from scenario.client.writer import Writer
@@ -39,13 +41,9 @@ from scenario.verdict.sampler import Sampler
 from scenario.verdict.status import Status
 from scenario.verdict.status_watch import StatusWatch
 
-# Seconds. Nothing that leaves the database where it is may cost a client more than a moment; two busy cores.
-NO_OUTAGE = 5.0
+# Seconds for which a test waits for a failover, and for both nodes to boot. An outage is judged by budgets.py.
 FAILOVER = 90.0
-# Both nodes boot from nothing.
 COLD_START = 240.0
-# The active node alone has lost the array or the client network, and its peer has not.
-CUT_OFF = 45.0
 # A path that was gone for a moment may be looked at only now: multipathd does so every 5 to 20 s, and then sees it return.
 _PATHS_SECONDS = 45.0
 
@@ -61,7 +59,9 @@ class Scenario:
     fencing_fails
         Of which parts fencing may fail before it succeeds, because that is the fault.
     budget
-        Seconds that a client may wait at most.
+        How long a client may be without an answer.
+    patience
+        Seconds after which the writing client gives a commit up.
     whole
         Seconds within which the cluster has to be whole again once the fault is taken back.
     explained
@@ -84,7 +84,8 @@ class Scenario:
     name: str
     act: Callable[[Stage], None]
     fenced: tuple[str, ...] = ()
-    budget: float = NO_OUTAGE
+    budget: Budget = budgets.NO_OUTAGE
+    patience: float = ANSWER_SECONDS
     whole: float = WHOLE_SECONDS
     explained: tuple[str, ...] = ()
     cases: tuple[str, ...] = ()
@@ -103,14 +104,14 @@ class Scenario:
 
 
 def play(
-    lab: Lab, scenario: Scenario, build: Path = results.BUILD, ask: Callable[[float], None] | None = None
+    lab: Lab, scenario: Scenario, build: Path = results.BUILD, ask: Callable[[float], str] | None = None
 ) -> Result:
     """Play a scenario on a whole cluster and return its verdict. A timeline is kept, and evidence of a failure.
 
     build
         Where its directory is made.
     ask
-        What is to be asked when the verdict is known; it gets the seconds since the scenario began.
+        Returns the cause as hadb tells it, when the verdict is known. It gets the seconds since the scenario began.
 
     What goes wrong in the middle is a finding too: the hardware is healed and the invariants are checked in any case.
     """
@@ -126,17 +127,25 @@ def play(
     return result
 
 
-def _play(lab: Lab, scenario: Scenario, build: Path, ask: Callable[[float], None] | None) -> Result:
+def hold(lab: Lab, scenario: Scenario, record: Callable[[Result], None]) -> None:
+    """Play a scenario, and record its result. Raises AssertionError with its findings."""
+    result = play(lab, scenario)
+    record(result)
+    assert not result.findings, "\n" + "\n".join(result.findings)
+
+
+def _play(lab: Lab, scenario: Scenario, build: Path, ask: Callable[[float], str] | None) -> Result:
     directory = results.place(scenario.name, build)
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     before = wait_whole(lab)
+    pace = budgets.pace_of(lab, scenario.pillar)
     lab.look_over(scenario.eyes)
     began, wall = time.monotonic(), time.time()
-    writer = Writer(lab, scenario.name, directory)
+    writer = Writer(lab, scenario.name, directory, scenario.patience)
     facts = {"mount": lab.mount, "volume": lab.volume, "addresses": lab.addresses}
     sampler = Sampler(lab.run, lab.nodes, facts, lab.ways)
-    stage, pool, watch = Stage(lab, writer, before, sampler), Pool(writer), StatusWatch(writer)
+    stage, pool, watch = Stage(lab, writer, before, sampler, pace), Pool(writer), StatusWatch(writer)
     steps = (pool.start, sampler.start, writer.start, pool.wait_settled, watch.start, lambda: scenario.act(stage))
     with Journals(lab.run, {**dict.fromkeys(lab.nodes, EVERYTHING), lab.array: KERNEL}, lab.ways) as said:
         try:
@@ -159,9 +168,10 @@ def _play(lab: Lab, scenario: Scenario, build: Path, ask: Callable[[float], None
     kept = Kept(directory, began, wall, end, seen, said, sampler.deliveries())
     head = Head(scenario.words, stage.active, stage.passive, before.dc, result)
     untold = _faults_of(lambda: evidence.timeline(lab, kept, head))
+    causes: list[str] = []
     if ask:
-        untold += _faults_of(lambda: ask(time.monotonic() - began))
-    result = replace(result, findings=[*findings, *untold])
+        untold += _faults_of(lambda: causes.append(ask(time.monotonic() - began)))
+    result = replace(result, findings=[*findings, *untold], cause="".join(causes))
     if result.findings:
         evidence.collect(lab, kept, result.findings)
     return result
@@ -176,7 +186,7 @@ def _judge(stage: Stage, scenario: Scenario, began: float, end: float, seen: lis
     zombies = stage.named(scenario.refused)
     found = invariants.never_two_owners(seen, powers, lab.nodes, lab.facts, end, refused.excuse(zombies, happened))
     found += invariants.looked_at_all_the_time(seen, lab.nodes, events.freezes(happened))
-    found += invariants.outage_within(log, end, scenario.budget)
+    found += invariants.outage_within(log, end, stage.pace.seconds(scenario.budget), stage.own_times)
     found += _faults_of(lambda: _judge_data(stage, log))
     return found + _faults_of(lambda: _judge_cluster(stage, scenario, powers))
 
@@ -217,7 +227,8 @@ def _result(stage: Stage, scenario: Scenario, findings: list[str], began: float,
     outage = round(log.longest_gap(end).seconds, 2) if log.acked else None
     fenced = sorted({event.node for event in events.powers(stage.lab.events(began)) if event.source == events.BMC})
     took = time.monotonic() - began
-    return Result(scenario.name, outage, fenced, findings, round(took, 1), len(log.acked), seen, scenario.cases)
+    result = Result(scenario.name, outage, fenced, findings, round(took, 1), len(log.acked), seen, scenario.cases)
+    return replace(result, budget=stage.pace.seconds(scenario.budget))
 
 
 def _faults_of(step: Callable[[], object]) -> list[str]:

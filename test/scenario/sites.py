@@ -16,7 +16,7 @@ from typing import Any
 from pages import filled
 
 from hadblab import bmc, topology_file
-from scenario import file_server
+from scenario import debian, file_server
 from scenario.faults import (
     booted,
     faults_checks,
@@ -269,6 +269,7 @@ SITES = (
     Site("mysql", "MySQL, from Debian's unstable suite", _add_memory, {
         "hadb:database:flavour": "mysql", "hadb:backup:directory": "/backup",
     }, "unstable", "3006.24"),
+    Site("mysql84", "MySQL 8.4 on Debian 13", _add_memory, {"hadb:database:flavour": "mysql"}, prepared=debian.offer_mysql),
     Site("specification", "a root on LVM, an LACP bond and a VLAN by Netplan, MySQL 8.4 under AppArmor, unattended upgrades",
          _as_specified, _BOND | faults_specification.PILLAR, build=1200.0, more=faults_specification.SCENARIOS,
          prepared=faults_specification.prepare, checked=faults_specification.check),

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import re
+import shlex
 import time
-from collections.abc import Collection, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 
 from hadblab.errors import LabError
 from scenario.at_once import of_each
+from scenario.budgets import Pace
+from scenario.client.client_log import Gap
 from scenario.client.writer import Writer
 from scenario.lab import ARRAY_CARD, ASK_SECONDS, Lab
 from scenario.verdict import events, invariants
@@ -30,6 +33,7 @@ _CLEAN_SECONDS = 60.0
 _REST_SECONDS = 20
 # Each answer of `hadb.status` takes as long as the master waits for a node that is away; a booted one's minion connects first.
 _TOLD_SECONDS = 180.0
+_SQL_SECONDS = 150.0
 _MARK = "hadb-test"
 # One line per map: "NAME: 0 LENGTH multipath ... 8:0 A 0 0 1 ... 8:16 F 3 0 1".
 _PATHS = "dmsetup status --target multipath"
@@ -42,10 +46,15 @@ class Stage:
         The cluster when the scenario began.
     active, passive
         The nodes by what they were then.
+    own_times
+        When the test kept the database away by its own work.
     """
 
-    def __init__(self, lab: Lab, writer: Writer, before: Status, sampler: Sampler | None = None) -> None:
+    def __init__(self, lab: Lab, writer: Writer, before: Status, sampler: Sampler | None = None,
+                 pace: Pace | None = None) -> None:  # fmt: skip
         self.lab = lab
+        self.pace = pace or Pace()
+        self.own_times: list[Gap] = []
         self.writer = writer
         self.before = before
         self._sampler = sampler
@@ -78,6 +87,15 @@ class Stage:
         """Return the names of parts."""
         return [self.node(part) for part in parts]
 
+    @contextmanager
+    def own_work(self) -> Iterator[None]:
+        """Leave the test's own repairs and questions out of an outage's budget."""
+        began = time.monotonic()
+        try:
+            yield
+        finally:
+            self.own_times.append(Gap(began, time.monotonic()))
+
     def wait_served(self, since: float) -> None:
         """Wait until the client is acknowledged again, by a new connection made after ``since``."""
         self.writer.wait_writing(since, TAKEOVER_SECONDS)
@@ -93,8 +111,11 @@ class Stage:
         self.wait_served(time.monotonic())
 
     def server(self, node: str) -> str:
-        """Return the process of a node's database server, whoever started it, or nothing; a restarted one is another."""
-        return self.lab.ask(node, "pidof mariadbd mysqld", check=False).stdout.strip()
+        """Return the process of a node's database server, whoever started it, or nothing; a restarted one is another.
+
+        Raises LabError if the node does not answer: that does not show that no server runs.
+        """
+        return self.lab.ask(node, "pidof mariadbd mysqld || true").stdout.strip()
 
     def server_runs(self, node: str) -> bool:
         """Return whether a database server runs on a node."""
@@ -144,6 +165,10 @@ class Stage:
         except LabError:
             return ""
 
+    def runs(self, node: str, program: str) -> bool:
+        """Return whether a program runs on a node. Raises LabError if the node does not answer."""
+        return bool(self.lab.ask(node, f"pidof {program} || true").stdout.strip())
+
     def cut_by_bmc(self, node: str, since: float) -> bool:
         """Return whether a BMC has cut a node's power since a moment of the host's monotonic clock."""
         happened = events.powers(self.lab.events(since))
@@ -184,6 +209,12 @@ def wait_whole(lab: Lab, seconds: float = WHOLE_SECONDS) -> Status:
 def home_of(lab: Lab) -> str:
     """Wait until the cluster is whole, and return the node with the database."""
     return wait_whole(lab).home("db-server") or lab.nodes[0]
+
+
+def in_glance(lab: Lab, sql: str) -> str:
+    """Wait until the cluster is whole, and return what its server answers in the database ``glance``."""
+    script = f"mariadb --skip-column-names glance --execute {shlex.quote(sql)}"
+    return lab.ask(home_of(lab), script, timeout=_SQL_SECONDS).stdout.strip()
 
 
 def joined(views: Sequence[Status]) -> Status:

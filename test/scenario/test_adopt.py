@@ -11,18 +11,18 @@ import yaml
 
 from hadblab import ssh
 from hadblab.seed_salt import WRITE_PILLAR
-from scenario import results, sites
+from scenario import budgets, results, sites
 from scenario.by_hand.build import KINDS, PASSWORD, build
 from scenario.client.writer import Writer
 from scenario.faults.faults import power_off_active
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.results import Result
-from scenario.scenario import FAILOVER, NO_OUTAGE, Scenario, play
+from scenario.scenario import Scenario, hold
 from scenario.session import down
 from scenario.verdict import invariants
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(170)]
+pytestmark = pytest.mark.faults
 
 _SITE = next(site for site in sites.SITES if site.name == "lan")
 # What another node, or another start, changes: each has a self-signed certificate of its own.
@@ -65,21 +65,25 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
         assert done.returncode == 0, done.stdout[-4000:]
         assert _servers(lab) == servers, "the server was restarted"
         end = writer.stop()
-        found = invariants.outage_within(writer.read(), end, NO_OUTAGE)
+        found = invariants.outage_within(
+            writer.read(), end, budgets.pace_of(lab, {}).seconds(budgets.NO_OUTAGE)
+        )
         found += invariants.no_acknowledged_write_lost(writer.read(), writer.read_back()["ids"])
         assert found == []
         told = document(
             lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
         )
         assert (told["result"], told["changed"]) == ("ok", []), told
-        result = play(
+        hold(
             lab,
             Scenario(
-                f"adopted pair ({kind}) loses a node", power_off_active, fenced=("active",), budget=FAILOVER
+                f"adopted pair ({kind}) loses a node",
+                power_off_active,
+                fenced=("active",),
+                budget=budgets.FAILOVER,
             ),
+            record,
         )
-        record(result)
-        assert not result.findings, "\n" + "\n".join(result.findings)
         told_of = {line.split()[1].rstrip(":") for line in foreseen["changed"] if line.startswith("server ")}
         after = _as_it_runs(lab)
         differing = {

@@ -20,13 +20,12 @@ from scenario.faults.faults import PIDS
 from scenario.faults.faults_monitor import without_salt
 from scenario.formula import pillars
 from scenario.formula.pillars import saying
-from scenario.formula.salt_result import failed, minions
-from scenario.lab import Lab, document
+from scenario.lab import Lab
 from scenario.session import Session, build
-from scenario.stage import home_of
+from scenario.stage import home_of, in_glance
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(100)]
+pytestmark = pytest.mark.faults
 
 _PILLAR = {"hadb:backup": {"directory": "/backup", "keep": 2}}
 _NOVA = ("nova", "nova_api", "nova_cell0")
@@ -38,36 +37,38 @@ do sleep 0.05; done"""
 _HANG = f"ip neighbour replace {file_server.ADDRESS} dev vec0 lladdr 02:00:00:00:00:00 nud permanent"
 
 
-@pytest.fixture(scope="module")
-def site(session: Session):
-    """The cluster with backups on NFS, and a table with the rows 1 and 2."""
-    lab = session.converged()
-    session.touched()
+@pytest.fixture
+def site(extended) -> Lab:
+    """The cluster with backups on NFS, and a table that begins with the rows 1 and 2."""
+    lab: Lab = extended("backup", _add_backups)
+    _wait_status(lab, "OK: ")
+    return lab
+
+
+def _add_backups(lab: Lab) -> None:
     file_server.mount(lab)
-    with saying(lab, _PILLAR):
-        _apply(lab)
-        # The binlog begins with a start of the server.
-        lab.runner("pending", "apply=True")
-        _sql(lab, "CREATE OR REPLACE TABLE images (id INT PRIMARY KEY); INSERT INTO images VALUES (1), (2)")
-        _wait_status(lab, "there is no backup of this database")
-        for node in lab.nodes:
-            lab.ask(
-                node, "systemctl is-active hadb-backup.timer && systemctl start hadb-backup", timeout=_SECONDS
-            )
-        _wait_status(lab, "OK: ")
-        yield lab
+    pillars.send(lab, _PILLAR)
+    lab.repair()
+    # The binlog begins with a start of the server.
+    lab.runner("pending", "apply=True")
+    in_glance(lab, "CREATE OR REPLACE TABLE images (id INT PRIMARY KEY); INSERT INTO images VALUES (1), (2)")
+    _wait_status(lab, "there is no backup of this database")
+    for node in lab.nodes:
+        lab.ask(
+            node, "systemctl is-active hadb-backup.timer && systemctl start hadb-backup", timeout=_SECONDS
+        )
 
 
 def test_two_restores_in_a_row_with_failovers_between(site: Lab) -> None:
     assert "glance with 1 tables" in site.runner("restore")["error"]
-    _sql(site, "INSERT INTO images VALUES (3)")
+    in_glance(site, "INSERT INTO images VALUES (3)")
     site.verb("power", home_of(site), "reset")
-    before = _sql(site, "SELECT NOW(); DELETE FROM images")
+    before = in_glance(site, "SELECT NOW(); DELETE FROM images")
     _restore(site, f"until={before}")
     assert _rows(site) == "1,2,3"
-    _sql(site, "INSERT INTO images VALUES (4)")
+    in_glance(site, "INSERT INTO images VALUES (4)")
     assert "outage" in site.runner("switchover")
-    _sql(site, "INSERT INTO images VALUES (5)")
+    in_glance(site, "INSERT INTO images VALUES (5)")
     assert _restore(site, "until=now").endswith("the last commit")
     assert _rows(site) == "1,2,3,4,5"
     listed = site.runner("backup", "test=True")
@@ -88,7 +89,7 @@ def test_restored_data_that_does_not_start_is_undone_by_one_command(site: Lab) -
 
 def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(site: Lab, tmp_path) -> None:
     home, began = home_of(site), time.monotonic()
-    _sql(site, "CREATE TABLE fill SELECT seq, REPEAT('x', 1000) AS text FROM seq_1_to_60000")
+    in_glance(site, "CREATE TABLE fill SELECT seq, REPEAT('x', 1000) AS text FROM seq_1_to_60000")
     writer = Writer(site, "hung share", tmp_path)
     writer.start()
     try:
@@ -104,19 +105,19 @@ def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(s
     assert [one for one in site.events(began) if one.get("source") == "bmc"] == []
     _wait_status(site, "the last backup failed")
     print(f"longest wait of the writer: {waited:.1f} s")
-    _sql(site, "DROP TABLE fill")
+    in_glance(site, "DROP TABLE fill")
     assert "verified" in site.runner("backup")["result"]
     _wait_status(site, "OK: ")
 
 
 def test_backups_are_switched_off_and_on_again(site: Lab) -> None:
     pillars.send(site, {})
-    _apply(site)
+    site.repair()
     assert site.ask(home_of(site), "systemctl is-active hadb-log", check=False).stdout.strip() == "inactive"
     assert "outage" in site.runner("pending", "apply=True")
-    _sql(site, "INSERT INTO images VALUES (6)")
+    in_glance(site, "INSERT INTO images VALUES (6)")
     pillars.send(site, _PILLAR)
-    _apply(site)
+    site.repair()
     assert "outage" in site.runner("pending", "apply=True")
     assert "no binlogs lead" in site.runner("restore", "until=now", "replace=True")["error"]
     assert "verified" in site.runner("backup")["result"]
@@ -125,11 +126,11 @@ def test_backups_are_switched_off_and_on_again(site: Lab) -> None:
 
 @pytest.mark.smoke
 def test_deleted_rows_come_back_from_a_backup_and_its_binlogs(site: Lab) -> None:
-    _sql(site, "INSERT INTO images VALUES (100)")
+    in_glance(site, "INSERT INTO images VALUES (100)")
     rows = _rows(site)
     assert rows.endswith(",100")
     # Binlogs have whole seconds, so the moment must be in a later one than the insert.
-    moment = _sql(site, "DO SLEEP(1); SELECT NOW(); DELETE FROM images")
+    moment = in_glance(site, "DO SLEEP(1); SELECT NOW(); DELETE FROM images")
     assert _rows(site) == "NULL"
     _restore(site, f"until={moment}")
     assert _rows(site) == rows
@@ -149,12 +150,12 @@ def test_novas_databases_go_back_to_before_a_drop_while_glance_writes(site: Lab,
     checksums = f"mariadb-dump --skip-dump-date --skip-ssl --databases {' '.join(_NOVA)} | sha256sum"
     writer.start()
     try:
-        _sql(
+        in_glance(
             site,
             "INSERT INTO nova.instances (uuid) VALUES ('u'); INSERT INTO nova.instance_faults (instance_uuid, code) VALUES ('u', 500)",
         )
         before = site.ask(home, checksums, timeout=_SECONDS).stdout
-        _sql(site, "DROP TABLE nova.instance_faults; DELETE FROM nova_api.cell_mappings")
+        in_glance(site, "DROP TABLE nova.instance_faults; DELETE FROM nova_api.cell_mappings")
         found = site.ask(home, blocks("undo-a-mistake.md", "sh")[0], timeout=_SECONDS).stdout
         last_good = re.findall(r"GTID (\S+)", found)[-2]
         done = site.runner("restore", f"database={','.join(_NOVA)}", f"until={last_good}", "replace=True")
@@ -177,7 +178,7 @@ def test_novas_databases_go_back_to_before_a_drop_while_glance_writes(site: Lab,
     assert site.ask(home, f"{client} -Ne 'SELECT code FROM nova.instance_faults'").stdout.strip() == "500"
     _wait_status(site, "OK: ")
     assert site.runner("copy", "remove=True")["result"] == f"Removed the copy on {home}"
-    _sql(
+    in_glance(
         site,
         f"DROP TABLE {writer.table}; " + "".join(f"CREATE OR REPLACE DATABASE {name};" for name in _NOVA),
     )
@@ -187,12 +188,12 @@ def test_novas_databases_go_back_to_before_a_drop_while_glance_writes(site: Lab,
 @contextlib.contextmanager
 def _glance_to_restore(site: Lab, directory: Path):
     """Give a backup of a Glance with 30 MB, and Nova's writer, which must lose no acknowledged row."""
-    _sql(
+    in_glance(
         site,
         "CREATE TABLE fill (seq INT PRIMARY KEY) SELECT seq, REPEAT('x', 1000) AS text FROM seq_1_to_30000",
     )
     assert "verified" in site.runner("backup")["result"]
-    _sql(site, "DELETE FROM fill WHERE seq = 1")
+    in_glance(site, "DELETE FROM fill WHERE seq = 1")
     writer = Writer(site, "beside a restore", directory)
     writer.start()
     try:
@@ -201,8 +202,8 @@ def _glance_to_restore(site: Lab, directory: Path):
     finally:
         writer.stop()
     assert set(writer.read().acked) <= set(writer.read_back()["ids"])
-    assert _sql(site, "SELECT COUNT(*) FROM fill") == "29999"
-    _sql(site, f"DROP TABLE fill, nova.{writer.table}")
+    assert in_glance(site, "SELECT COUNT(*) FROM fill") == "29999"
+    in_glance(site, f"DROP TABLE fill, nova.{writer.table}")
 
 
 def _undo_as_the_status_says(site: Lab) -> None:
@@ -220,7 +221,7 @@ def test_a_volume_that_is_too_small_for_a_restore_costs_nova_no_write(site: Lab,
     )
     with _glance_to_restore(site, tmp_path) as writer, ThreadPoolExecutor() as pool:
         # Binlogs that give way would make room.
-        _sql(site, "FLUSH BINARY LOGS; DO SLEEP(2); PURGE BINARY LOGS BEFORE NOW()")
+        in_glance(site, "FLUSH BINARY LOGS; DO SLEEP(2); PURGE BINARY LOGS BEFORE NOW()")
         # Room for the reserve and the load, but not for the way back.
         site.ask(home, leave.format("$(df -m --output=size /dbmnt | tail -1) / 20 - 75"))
         refusal = site.runner("restore", "database=glance", "replace=True")["error"]
@@ -245,7 +246,7 @@ def test_a_power_cut_during_a_load_is_a_finding_on_the_other_node(site: Lab, tmp
         site.ask(home, _LOADING, timeout=_SECONDS)
         site.verb("power", home, "reset")
         print(restore.result()["error"])
-        assert home_of(site) != home and _sql(site, "SHOW TABLES LIKE 'images'") == ""
+        assert home_of(site) != home and in_glance(site, "SHOW TABLES LIKE 'images'") == ""
         _undo_as_the_status_says(site)
     assert _rows(site) == rows
 
@@ -271,7 +272,7 @@ def test_a_killed_restore_to_now_is_finished_by_the_same_command(site: Lab, tmp_
 def _rewriting(site: Lab, free: int):
     """Leave so many MiB of the volume, and give a script that writes 4 MB of binlog `times` times."""
     home = home_of(site)
-    _sql(
+    in_glance(
         site, "CREATE TABLE hot (seq INT PRIMARY KEY, text LONGTEXT) SELECT seq, '' AS text FROM seq_1_to_20"
     )
     site.ask(home, f"fallocate -l $(($(df -m --output=avail /dbmnt | tail -1) - {free}))M /dbmnt/filler")
@@ -280,7 +281,7 @@ def _rewriting(site: Lab, free: int):
         yield lambda times: f"seq {times} | sed 's/.*/{update}/' | mariadb glance"
     finally:
         site.ask(home_of(site), "rm /dbmnt/filler")
-        _sql(site, "DROP TABLE hot")
+        in_glance(site, "DROP TABLE hot")
     _wait_status(site, "OK: ")
 
 
@@ -316,7 +317,7 @@ def test_the_runbooks_step_gets_a_full_volume_going_again(site: Lab, crashes: bo
             one for one in site.nodes if not site.ask(one, "mountpoint /dbmnt", check=False).returncode
         )
         site.ask(holder, f"{step}\nrm -f /dbmnt/ibtmp1", timeout=_SECONDS)
-        _sql(site, "UPDATE hot SET text = 'goes on' WHERE seq = 1")
+        in_glance(site, "UPDATE hot SET text = 'goes on' WHERE seq = 1")
         site.ask(home, "systemctl start hadb-log")
 
 
@@ -326,19 +327,19 @@ def test_a_snapshot_of_a_local_directory_is_fetched_onto_nfs(site: Lab, tmp_path
     backup = _with_vault(site, key)["hadb:backup"]
     backup["offsite"]["repository"] += " of a local disk"
     pillars.send(site, {"hadb:backup": backup | {"directory": "/var/backups/hadb"}})
-    _apply(site)
+    site.repair()
     name = site.runner("backup")["result"].split()[1]
     assert "Saved snapshot" in site.runner("offsite")["result"]
     pillars.send(site, {"hadb:backup": backup})
-    _apply(site)
+    site.repair()
     assert site.runner("offsite", "fetch=True")["backups"] == [name]
     assert name in site.runner("restore", "until=now", "test=True")["result"]
     pillars.send(site, _PILLAR)
-    _apply(site)
+    site.repair()
 
 
 def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path) -> None:
-    _sql(
+    in_glance(
         site,
         "CREATE OR REPLACE USER replica IDENTIFIED BY 'change-me-replica'; GRANT REPLICATION SLAVE ON *.* TO replica",
     )
@@ -351,18 +352,18 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
     rows = "SELECT GROUP_CONCAT(id ORDER BY id) FROM glance.images"
     try:
         replica.seed(name, site.vip["address"], 3306)
-        fork = _sql(site, "INSERT INTO images VALUES (300); SELECT @@last_gtid")
+        fork = in_glance(site, "INSERT INTO images VALUES (300); SELECT @@last_gtid")
         site.verb("power", home_of(site), "reset")
-        _sql(site, "INSERT INTO images VALUES (301)")
+        in_glance(site, "INSERT INTO images VALUES (301)")
         ahead = _rows(site)
         replica.wait_answer(rows, ahead)
         _restore(site, f"until={fork}")
-        _sql(site, "INSERT INTO images VALUES (302); INSERT INTO images VALUES (303)")
+        in_glance(site, "INSERT INTO images VALUES (302); INSERT INTO images VALUES (303)")
         replica.wait_status("Got fatal error 1236")
         assert replica.sql(rows) == ahead
     finally:
         replica.close()
-    _sql(site, "DROP USER replica")
+    in_glance(site, "DROP USER replica")
 
 
 def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
@@ -372,7 +373,7 @@ def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
         site.ask(home, "systemctl restart hadb-log && systemctl start hadb-backup", timeout=_SECONDS)
         (made,) = set(site.ask(home, "ls /backup").stdout.split()) - before
         site.ask(home, f"test -s /backup/{made}/ibdata1")
-        _sql(site, "INSERT INTO images VALUES (200)")
+        in_glance(site, "INSERT INTO images VALUES (200)")
         archived = "grep -qs 'VALUES (200)' /backup/log-*/* && hadb-status"
         until(
             lambda: not site.ask(home, archived, check=False).returncode,
@@ -382,7 +383,7 @@ def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
 
 
 def test_a_lost_data_directory_comes_back(site: Lab) -> None:
-    _sql(site, "INSERT INTO images VALUES (7)")
+    in_glance(site, "INSERT INTO images VALUES (7)")
     rows, home = _rows(site), home_of(site)
     archived = "grep -qs 'VALUES (7)' /backup/log-*/*"
     until(lambda: not site.ask(home, archived, check=False).returncode, _SECONDS, "it is not archived")
@@ -401,10 +402,10 @@ def test_the_pillar_and_the_restic_repository_give_the_database_back(
 ) -> None:
     key = tmp_path / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
-    _sql(site, "INSERT INTO images VALUES (8)")
+    in_glance(site, "INSERT INTO images VALUES (8)")
     rows = _rows(site)
     pillars.send(site, _with_vault(site, key))
-    _apply(site)
+    site.repair()
     assert "Saved snapshot" in site.runner("offsite")["result"]
     site.ask(
         home_of(site),
@@ -436,19 +437,8 @@ def _with_vault(lab: Lab, key: Path) -> dict:
     return {"hadb:backup": {**_PILLAR["hadb:backup"], "offsite": offsite}}
 
 
-def _apply(lab: Lab) -> None:
-    for node, states in minions(document(lab.apply())).items():
-        assert failed(states) == {}, node
-
-
-def _sql(lab: Lab, sql: str) -> str:
-    return lab.ask(
-        home_of(lab), f'mariadb --skip-column-names glance -e "{sql}"', timeout=_SECONDS
-    ).stdout.strip()
-
-
 def _rows(lab: Lab) -> str:
-    return _sql(lab, "SELECT GROUP_CONCAT(id ORDER BY id) FROM images")
+    return in_glance(lab, "SELECT GROUP_CONCAT(id ORDER BY id) FROM images")
 
 
 def _restore(lab: Lab, *words: str) -> str:

@@ -17,8 +17,6 @@ from scenario.lab import Lab, document, in_a_login
 from scenario.marks import needs_blank
 from scenario.session import Session
 
-pytestmark = pytest.mark.position(30)
-
 _PRECIOUS_MIB = 16
 
 
@@ -35,14 +33,13 @@ def test_blank_nodes_are_predicted_and_left_alone(blank: Lab) -> None:
 @pytest.mark.nightly
 def test_bad_pillar_is_refused_with_every_fault_before_anything_is_touched(blank: Lab) -> None:
     # The README's first command does it on a site; without it a node has nothing that could read the pillar.
-    blank.verb("salt", "--out=quiet", "db*", "saltutil.sync_all")
+    blank.job("saltutil.sync_all")
     before = _fingerprint(blank)
     bad = {"hadb": {"vipz": {}, "nodes": {"db1": {"address": "300.1.2.3"}}, "storage": {"vg": "$(touch /tmp/pwned)"}}}
     override = f"pillar={json.dumps(bad)}"
     orchestrated, applied = blank.orchestrate(override), blank.apply(override)
     assert orchestrated.returncode != 0
-    # `salt --static` exits with 0 whatever happened on the minions.
-    assert '"result": false' in applied.stdout
+    assert applied.returncode != 0 and '"result": false' in applied.stdout
     for done in (orchestrated, applied):
         for fault in ("vipz", "300.1.2.3", "$(touch"):
             assert fault in done.stdout, done.stdout

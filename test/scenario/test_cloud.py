@@ -34,18 +34,11 @@ from scenario.cloud.events import (
 from scenario.cloud.settings import DEFAULT, KOLLA
 from scenario.scenario import FAILOVER
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(92)]
+pytestmark = pytest.mark.faults
 
 
 def rounds(in_the_table):
     return range(in_the_table if os.environ.get("HADB_CLOUD") == "table" else 1)
-
-
-@pytest.fixture(scope="module")
-def pair(session):
-    lab = session.converged()
-    session.touched()
-    return lab
 
 
 def test_the_libraries_of_2023_1_fail_no_transaction_in_a_switchover(pair):

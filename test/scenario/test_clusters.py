@@ -9,19 +9,19 @@ from typing import Any
 
 import pytest
 
-from scenario import results, two_clusters
+from scenario import budgets, results, two_clusters
 from scenario.at_once import of_each
 from scenario.client.writer import Writer
 from scenario.formula.salt_result import failed, orchestration
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.results import Result
-from scenario.scenario import FAILOVER, Scenario, play
+from scenario.scenario import FAILOVER, Scenario, hold
 from scenario.session import down
 from scenario.stage import Stage, wait_whole
 from scenario.two_clusters import NORTH, SOUTH
 from scenario.verdict import invariants
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(160)]
+pytestmark = pytest.mark.faults
 
 
 def test_two_clusters_are_built_looked_at_and_broken_at_the_same_time(
@@ -45,17 +45,16 @@ def test_two_clusters_are_built_looked_at_and_broken_at_the_same_time(
             assert not any("Waited for" in str(step["comment"]) for step in steps.values()), f"{name} waited"
         of_each(list(labs), lambda name: wait_whole(labs[name]))
         _look(labs)
-        result = play(
+        hold(
             lab,
             Scenario(
                 "two clusters lose a node",
                 lambda stage: _lose_both(stage, labs[SOUTH], folder),
                 fenced=("active",),
-                budget=FAILOVER,
+                budget=budgets.FAILOVER,
             ),
+            record,
         )
-        record(result)
-        assert not result.findings, "\n" + "\n".join(result.findings)
     finally:
         down(lab)
 

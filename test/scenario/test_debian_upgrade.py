@@ -11,11 +11,10 @@ import pytest
 import yaml
 from plain_server import blocks
 
-from scenario import debian
+from scenario import budgets, debian
 from scenario.client.writer import Writer
 from scenario.formula import pillars
 from scenario.lab import UP_SECONDS, Lab, document
-from scenario.scenario import NO_OUTAGE
 from scenario.session import build, down
 from scenario.wait import until
 
@@ -79,12 +78,7 @@ def _follow_the_page(lab: Lab, writer: Writer) -> None:
         )
         back = writer.wait_writing(time.monotonic(), _BACK_SECONDS)
         assert lab.status("db2").home("db-server") == "db2"
-        until(
-            lambda: not lab.verb("salt", "db2", "test.ping", check=False).returncode,
-            _BACK_SECONDS,
-            "no minion",
-            1,
-        )
+        lab.wait_minions(["db2"])
 
         _type(lab, other)
         _wait_status(lab, done)
@@ -92,7 +86,8 @@ def _follow_the_page(lab: Lab, writer: Writer) -> None:
         writer.stop()
     log = writer.read()
     assert set(log.acked) <= set(writer.read_back()["ids"])
-    gaps = [(start, end) for start, end in pairwise(sorted(log.acked.values())) if end - start > NO_OUTAGE]
+    no_outage = budgets.pace_of(lab, {}).seconds(budgets.NO_OUTAGE)
+    gaps = [(start, end) for start, end in pairwise(sorted(log.acked.values())) if end - start > no_outage]
     planned = [end - start for start, end in gaps if not (end > cut and start < back)]
     print(f"{len(log.acked)} rows; waits beside the power cut: {planned}; in it: {back - cut:.0f} s")
     assert len(planned) <= 1

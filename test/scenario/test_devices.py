@@ -15,6 +15,8 @@ import pytest
 from hadblab import bmc, redfish_bmc
 from hadblab.addresses import bridge
 from hadblab.up import running
+from scenario import budgets
+from scenario.budgets import Budget, Timer
 from scenario.faults.faults import DEVICES, cut_both_cables
 from scenario.faults.faults_fencing import SECOND_LEVEL, bmc_is_back, lose_both
 from scenario.lab import Lab
@@ -23,7 +25,7 @@ from scenario.session import Session
 from scenario.stage import Stage
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(60)]
+pytestmark = pytest.mark.faults
 
 _ADDRESSES = {"db1": "10.20.0.121", "db2": "10.20.0.122"}
 _LOGIN = {"username": "chassis", "password": "lab-only-chassis"}
@@ -60,7 +62,7 @@ def test_the_second_device_fences_where_the_bmc_is_silent(
     session.touched()
     fault = Scenario(
         f"second device, {act.__name__.replace('_', ' ')}", act, fenced=("active",), fencing_fails=("active",),
-        budget=SECOND_LEVEL, explained=DEVICES, pillar=_PILLAR, cases=("F7",),
+        budget=Budget(timers=(Timer.SILENT_BMC,)) + budgets.FAILOVER, explained=DEVICES, pillar=_PILLAR, cases=("F7",),
     )  # fmt: skip
     with _chassis(converged, tmp_path):
         result = play(converged, fault)

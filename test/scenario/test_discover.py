@@ -9,7 +9,7 @@ from scenario.formula.pillars import saying
 from scenario.lab import Lab, document
 from scenario.marks import needs_blank
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(10)]
+pytestmark = pytest.mark.faults
 
 
 @needs_blank

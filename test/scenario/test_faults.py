@@ -15,7 +15,6 @@ from scenario.results import Result
 from scenario.scenario import Scenario, play
 from scenario.session import Session
 
-pytestmark = pytest.mark.position(40)
 _SCENARIOS = (*scenarios.ALL, *sites.chosen().more)
 
 
@@ -30,7 +29,7 @@ def test_invariants_hold(
         pytest.skip(f"the fault has another outcome with {', '.join(features)}")
     # Until the verdict is known: whatever ends this test, the next one starts from the snapshot.
     session.touched()
-    ask = partial(causes.ask, converged, scenario.name) if scenarios.EVERYTHING else None
+    ask = partial(causes.ask, converged) if scenarios.EVERYTHING else None
     result = play(converged, scenario, ask=ask)
     record(result)
     assert not result.findings, "\n" + "\n".join(result.findings)

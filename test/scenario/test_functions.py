@@ -17,7 +17,7 @@ from scenario.lab import Lab
 from scenario.session import Session
 from scenario.stage import home_of, wait_whole
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(70)]
+pytestmark = pytest.mark.faults
 
 # What useradd and multipath leave behind: copies of what they change, and the WWIDs that ever had a map.
 _COPY = re.compile(r".*/etc/((passwd|group|shadow|gshadow|subuid|subgid)-|multipath/wwids)( |$)")

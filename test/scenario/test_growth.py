@@ -7,18 +7,19 @@ from collections.abc import Callable
 
 import pytest
 
+from scenario import budgets
 from scenario.faults.faults import power_off_active
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import changed, failed, orchestration
 from scenario.functions.function_call import SPARE
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
-from scenario.scenario import FAILOVER, Scenario, play
+from scenario.scenario import Scenario, hold
 from scenario.session import Session
 from scenario.stage import TAKEOVER_SECONDS, Stage, bad_paths, home_of, wait_paths, wait_whole
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(140)]
+pytestmark = pytest.mark.faults
 
 _LUNS = "hadb:storage:luns"
 # The lab's name of the database's LUN, and by how many bytes the array enlarges it.
@@ -30,9 +31,11 @@ def test_a_volume_over_two_luns_is_proven_and_taken_over(
 ) -> None:
     # Nothing makes it smaller again: the next test starts from the snapshot.
     session.touched()
-    result = play(converged, Scenario("volume grown by a LUN", _grow, fenced=("active",), budget=FAILOVER))
-    record(result)
-    assert not result.findings, "\n" + "\n".join(result.findings)
+    hold(
+        converged,
+        Scenario("volume grown by a LUN", _grow, fenced=("active",), budget=budgets.FAILOVER),
+        record,
+    )
 
 
 def test_a_volume_grows_with_its_lun_and_is_taken_over(
@@ -40,11 +43,11 @@ def test_a_volume_grows_with_its_lun_and_is_taken_over(
 ) -> None:
     session.touched()
     _enlarge(converged)
-    result = play(
-        converged, Scenario("volume grown with its LUN", _take_in, fenced=("active",), budget=FAILOVER)
+    hold(
+        converged,
+        Scenario("volume grown with its LUN", _take_in, fenced=("active",), budget=budgets.FAILOVER),
+        record,
     )
-    record(result)
-    assert not result.findings, "\n" + "\n".join(result.findings)
 
 
 def _enlarge(lab: Lab) -> None:
@@ -79,11 +82,11 @@ def test_a_volume_moves_to_another_lun_and_is_taken_over(
     converged: Lab, session: Session, record: Callable[[Result], None]
 ) -> None:
     session.touched()
-    result = play(
-        converged, Scenario("volume moved to another LUN", _move, fenced=("active",), budget=FAILOVER)
+    hold(
+        converged,
+        Scenario("volume moved to another LUN", _move, fenced=("active",), budget=budgets.FAILOVER),
+        record,
     )
-    record(result)
-    assert not result.findings, "\n" + "\n".join(result.findings)
 
 
 def _move(stage: Stage) -> None:

@@ -15,7 +15,7 @@ from hadb_core.orch.proofs import TOPICS
 from scenario.lab import CHECKOUT, Lab
 from scenario.session import Session, up
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(150)]
+pytestmark = pytest.mark.faults
 
 _SECONDS = 1800
 
@@ -48,7 +48,7 @@ def whole(converged: Lab) -> Iterator[Lab]:
     assert done.returncode == 0, done.stdout
     assert converged.power("db1") == "on", "Kitchen ended a lab that it had not begun"
     for node in converged.nodes:
-        left = converged.ask(node, "ls -A /root/kitchen", check=False).stdout
+        left = converged.ask(node, "ls -A /root/kitchen || true").stdout
         assert left == "", f"on {node} is still the pillar: {left}"
 
 
@@ -86,4 +86,4 @@ def test_from_nothing_a_pair_is_built_proven_and_taken_down(session: Session) ->
 
 def _untouched(lab: Lab) -> list[object]:
     """Return what no run may change: the cluster's configuration and the server's process."""
-    return [lab.epoch(), *(lab.ask(node, "pidof mariadbd mysqld", check=False).stdout for node in lab.nodes)]
+    return [lab.epoch(), *(lab.ask(node, "pidof mariadbd mysqld || true").stdout for node in lab.nodes)]

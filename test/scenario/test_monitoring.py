@@ -21,7 +21,7 @@ from scenario.session import Session
 from scenario.stage import clean_up, wait_whole
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(120)]
+pytestmark = pytest.mark.faults
 
 _HOWTO = Path(__file__).parents[2] / "docs/howto"
 _EXPORTERS = {

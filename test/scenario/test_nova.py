@@ -18,7 +18,7 @@ from scenario.stage import wait_whole
 from scenario.verdict.invariants import no_client_hangs
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(90)]
+pytestmark = pytest.mark.faults
 
 _SECONDS = 600
 _RECORD_CHANGED = 1020

@@ -18,11 +18,10 @@ from scenario.faults.faults_upgrade import upgrade_from
 from scenario.formula import pillars
 from scenario.lab import Lab
 from scenario.scenario import FAILOVER
-from scenario.session import Session
 from scenario.stage import clean_up, forget, wait_whole
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(91)]
+pytestmark = pytest.mark.faults
 
 _SWITCHOVERS = 10
 # Seconds after which Nova gives a list up, and answers without its servers.
@@ -32,14 +31,6 @@ _SLOW_STOP = """systemd-run --quiet --collect sh -c 'while ip -o address | grep 
 until [ ! -e {socket} ]; do sleep 0.02; done; kill -STOP {pids}; sleep 12; kill -CONT {pids}'"""
 
 Say = Callable[[str], None]
-
-
-@pytest.fixture(scope="module")
-def pair(session: Session) -> Lab:
-    """The whole cluster; what comes after this file starts from the snapshot, without Nova's schema."""
-    lab = session.converged()
-    session.touched()
-    return lab
 
 
 @pytest.fixture(scope="module")
@@ -101,7 +92,7 @@ def test_nor_does_a_setting_that_needs_a_restart(pair: Lab, users: Users, say: S
         assert in_force.stdout.strip() == "777"
 
     with pillars.saying(pair, {"hadb:database:settings:back_log": 777}):
-        assert pair.apply().returncode == 0
+        pair.repair()
         assert len(_failures(pair, users, say, "setting", act)) <= 2
 
 

@@ -12,12 +12,11 @@ import pytest
 from hadblab import ssh
 from hadblab.image_salt import PREFIX
 from scenario.formula import released
-from scenario.formula.interrupt import wait_minions
 from scenario.lab import VERB_SECONDS, Lab, document
 from scenario.session import Session, build
 from scenario.stage import wait_whole
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(130)]
+pytestmark = pytest.mark.faults
 
 _MASTER = "salt"
 _PIP = f"{PREFIX}/bin/pip"
@@ -50,7 +49,7 @@ def test_the_wheel_alone_builds_a_database(without_checkout: Lab, session: Sessi
     for node in lab.nodes:
         lab.ask(node, "systemctl restart salt-minion", timeout=VERB_SECONDS)
     lab.ask(_MASTER, packaged.master_step(_PIP), timeout=VERB_SECONDS)
-    wait_minions(lab)
+    lab.wait_minions()
     served = document(lab.verb("salt-run", "--out=json", "fileserver.file_list"))
     assert set(served) == packaged.formula_files()
 
@@ -60,7 +59,7 @@ def test_the_wheel_alone_builds_a_database(without_checkout: Lab, session: Sessi
     active = lab.status(lab.nodes[0]).home("db-server")
     assert active, "the database runs on no node"
     assert "glance" in lab.ask(active, "mariadb --execute 'SHOW DATABASES'").stdout.split()
-    versions = document(lab.verb("salt", "--out=json", "--static", "db*", "hadb.version"))
+    versions = document(lab.job("hadb.version"))
     for node in lab.nodes:
         assert "/site-packages/saltext/hadb/" in versions[node]["module_path"], versions
         assert versions[node]["core_path"].endswith("/site-packages/hadb_core"), versions

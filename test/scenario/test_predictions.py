@@ -37,7 +37,7 @@ from scenario.lab import Lab, document
 from scenario.session import Session
 from scenario.stage import home_of, wait_whole
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(80)]
+pytestmark = pytest.mark.faults
 
 STAGES = ("blank", "half-built", "converged", "drifted")
 # Seconds. No run of the formula may cost a client more than a commit that two busy cores delay.

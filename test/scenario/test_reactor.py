@@ -10,14 +10,13 @@ import yaml
 
 from hadblab import ssh
 from hadblab.image_salt import PREFIX
-from scenario.formula.interrupt import wait_minions
 from scenario.formula.pillars import saying
 from scenario.lab import Lab, document
 from scenario.session import Session
 from scenario.stage import wait_whole
 from scenario.wait import until
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(110)]
+pytestmark = pytest.mark.faults
 
 _PAGE = Path(__file__).parents[2] / "docs/howto/monitoring.md"
 _CHAT = "https://chat.example.com"
@@ -49,9 +48,9 @@ def test_a_chat_is_told_that_the_database_has_moved(converged: Lab, session: Ses
         f"systemd-run --quiet --unit=chat {PREFIX}/bin/python3 /tmp/chat.py; systemctl restart salt-master",
     )
     try:
-        wait_minions(converged)
+        converged.wait_minions()
         with saying(converged, {"beacons": yaml.safe_load(beacons)["beacons"]}):
-            converged.verb("salt", "--out=quiet", "db*", "saltutil.sync_all")
+            converged.job("saltutil.sync_all")
             (other,) = set(converged.nodes) - {home}
             # Of a healthy pair the first look tells nothing; after this each node has looked.
             converged.verb("salt-run", "hadb.maintain", other, timeout=300)
@@ -65,7 +64,7 @@ def test_a_chat_is_told_that_the_database_has_moved(converged: Lab, session: Ses
             converged,
             f"systemctl stop chat; rm -rf {_REACTOR} {_ANSWER} {_HEARD} /tmp/chat.py; systemctl restart salt-master",
         )
-        wait_minions(converged)
+        converged.wait_minions()
 
 
 def _wait_told(lab: Lab, line: str) -> None:

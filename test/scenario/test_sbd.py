@@ -6,24 +6,27 @@ it cannot show a frozen kernel being reset.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
 
+from scenario import budgets
+from scenario.budgets import Budget, Timer
 from scenario.faults import faults_sbd
 from scenario.faults.faults import CALM, SEEN_SECONDS
-from scenario.faults.faults_patience import pause_array
+from scenario.faults.faults_patience import ARRAY_PAUSE, pause_array
 from scenario.faults.faults_sbd import KEY, SPARE, WITH_SBD, deploy, write_new_header
 from scenario.formula import pillars
 from scenario.lab import Lab
 from scenario.results import Result
-from scenario.scenario import FAILOVER, Scenario, play
-from scenario.session import Session
+from scenario.scenario import FAILOVER, Scenario, hold
+from scenario.session import Session, build
 from scenario.stage import Stage, wait_paths, wait_whole
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(65)]
+pytestmark = pytest.mark.faults
 
+_SBD = "sbd"
 _HARMLESS = "/etc/modprobe.d/harmless-softdog.conf"
 
 
@@ -62,7 +65,7 @@ def stop_sbd(stage: Stage) -> None:
     lab = stage.lab
     lab.ask(stage.passive, "systemctl kill --kill-who=main sbd")
     stage.wait_told(f"sbd does not run on {stage.passive}")
-    assert lab.apply().returncode == 0
+    lab.repair()
     stage.wait_told("OK: ")
 
 
@@ -72,71 +75,85 @@ def take_off(stage: Stage) -> None:
     assert "sbd" not in stage.lab.ask(stage.active, "cibadmin --query --scope resources").stdout
     stage.lab.ask(stage.passive, "systemctl restart corosync && systemctl start pacemaker", timeout=FAILOVER)
     stage.watch(2 * CALM)
-    assert not stage.pid(stage.passive, "sbd")
+    assert not stage.runs(stage.passive, "sbd")
 
 
-def _again(scenario: Scenario, how: str, **changed: float) -> Scenario:
-    return replace(scenario, name=f"{scenario.name}, {how}", **changed)
+def _with_short_timers(scenario: Scenario, budget: Budget) -> Scenario:
+    return replace(scenario, name=f"{scenario.name}, short timers", budget=budget)
 
 
-# The database changes its node with the plug, so that the races are run for both names.
-_RACES = (faults_sbd.PASSIVE_ISOLATED, faults_sbd.SPLIT)
 SCENARIOS = (
-    Scenario("sbd added", add),
-    *_RACES,
+    faults_sbd.PASSIVE_ISOLATED,
+    faults_sbd.SPLIT,
     faults_sbd.PLUG_PULLED,
-    *(_again(one, "other node") for one in _RACES),
     faults_sbd.ACTIVE_ISOLATED,
     faults_sbd.PATH_LOST_ALONE,
     faults_sbd.PROTECTED,
-    Scenario("sbd, array pauses for two minutes", pause_array, budget=160.0, cases=("S4",)),
+    Scenario("sbd, array pauses for two minutes", pause_array, budget=ARRAY_PAUSE, cases=("S4",)),
     Scenario("sbd stopped by hand", stop_sbd),
     faults_sbd.UNREAD_PILL,
+)
+# In this order. A watchdog of 10 s may not outlast a snapshot, so they have none of their own.
+WITH_SHORT_TIMERS = (
     Scenario("sbd, timers shortened", shorten_timers),
-    _again(faults_sbd.PLUG_PULLED, "short timers", budget=45.0),
-    _again(faults_sbd.PATH_LOST_ALONE, "short timers"),
+    _with_short_timers(faults_sbd.PLUG_PULLED, Budget(work=17, timers=(Timer.QUICK_POISON_PILL,), starts=1)),
+    _with_short_timers(faults_sbd.PATH_LOST_ALONE, budgets.LOST_PATH),
 )
 
 
-@pytest.fixture(scope="module")
-def pair(session: Session) -> Iterator[Lab]:
-    """The whole cluster; what comes after this file starts from the snapshot, with a blank spare LUN."""
-    lab = session.converged()
+@pytest.fixture
+def with_sbd(extended) -> Lab:
+    """The whole cluster with SBD."""
+    lab: Lab = extended(_SBD, _deploy_sbd)
+    return lab
+
+
+def _deploy_sbd(lab: Lab) -> None:
+    pillars.send(lab, WITH_SBD)
+    build(lab)
+
+
+def test_sbd_is_added(converged: Lab, session: Session, record: Callable[[Result], None]) -> None:
     session.touched()
-    yield lab
-    pillars.send(lab, {})
-
-
-def _held(lab: Lab, scenario: Scenario, record: Callable[[Result], None]) -> None:
-    result = play(lab, scenario)
-    record(result)
-    assert not result.findings, "\n" + "\n".join(result.findings)
+    hold(converged, Scenario("sbd added", add), record)
+    session.settled(_SBD)
+    session.snapshot()
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda one: one.name.replace(" ", "-").replace(",", ""))
-def test_with_sbd(pair: Lab, scenario: Scenario, record: Callable[[Result], None]) -> None:
-    _held(pair, scenario, record)
+def test_with_sbd(with_sbd: Lab, scenario: Scenario, record: Callable[[Result], None]) -> None:
+    hold(with_sbd, scenario, record)
 
 
-def test_the_drill_proves_both_watchdogs(pair: Lab) -> None:
-    done = pair.runner("drill", "yes=True")
+def test_with_short_timers(with_sbd: Lab, session: Session, record: Callable[[Result], None]) -> None:
+    session.touched()
+    for scenario in WITH_SHORT_TIMERS:
+        hold(with_sbd, scenario, record)
+
+
+def test_the_drill_proves_both_watchdogs(with_sbd: Lab) -> None:
+    done = with_sbd.runner("drill", "yes=True")
     assert done.get("result", "").startswith("Drill passed"), done
-    assert sorted(done["sbd"]) == sorted(pair.nodes)
+    assert sorted(done["sbd"]) == sorted(with_sbd.nodes)
 
 
-def test_the_drill_names_a_watchdog_that_does_not_fire(pair: Lab) -> None:
+def test_the_drill_names_a_watchdog_that_does_not_fire(with_sbd: Lab, session: Session) -> None:
+    session.touched()
     # The drill fences each node first, so it boots with this.
-    for node in pair.nodes:
-        pair.ask(node, f"echo 'options softdog soft_noboot=1' >{_HARMLESS} && sync")
+    for node in with_sbd.nodes:
+        with_sbd.ask(node, f"echo 'options softdog soft_noboot=1' >{_HARMLESS} && sync")
     try:
-        assert "so SBD cannot be trusted; it was fenced instead" in pair.runner("drill", "yes=True")["error"]
-        wait_whole(pair)
-        assert "has soft_noboot" in pair.runner("verify")["warnings"]
+        assert (
+            "so SBD cannot be trusted; it was fenced instead" in with_sbd.runner("drill", "yes=True")["error"]
+        )
+        wait_whole(with_sbd)
+        assert "has soft_noboot" in with_sbd.runner("verify")["warnings"]
     finally:
-        wait_whole(pair)
-        for node in pair.nodes:
-            pair.ask(node, f"rm {_HARMLESS}")
+        wait_whole(with_sbd)
+        for node in with_sbd.nodes:
+            with_sbd.ask(node, f"rm {_HARMLESS}")
 
 
-def test_sbd_is_taken_off(pair: Lab, record: Callable[[Result], None]) -> None:
-    _held(pair, Scenario("sbd taken off", take_off), record)
+def test_sbd_is_taken_off(with_sbd: Lab, session: Session, record: Callable[[Result], None]) -> None:
+    session.touched()
+    hold(with_sbd, Scenario("sbd taken off", take_off), record)

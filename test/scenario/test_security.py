@@ -21,7 +21,7 @@ import pytest
 from hadblab import network
 from hadblab.run import run as run_command
 from hadblab.up import running
-from scenario import results
+from scenario import budgets, results
 from scenario.faults.faults import freeze_active, switch_over
 from scenario.formula import digest
 from scenario.formula.bus import Bus
@@ -29,18 +29,18 @@ from scenario.formula.salt_result import changed, failed, minions, orchestration
 from scenario.lab import Lab, document
 from scenario.marks import needs_blank
 from scenario.results import Result
-from scenario.scenario import FAILOVER, Scenario, play
+from scenario.scenario import Scenario, play
 from scenario.secrets import ports, secrecy
 from scenario.secrets.secrecy import MASTER
 from scenario.secrets.watch import Watch
 from scenario.session import Session
 from scenario.stage import home_of
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(20)]
+pytestmark = pytest.mark.faults
 
 _MOVES = (
-    Scenario("secrets watched in a switchover", switch_over, budget=FAILOVER),
-    Scenario("secrets watched in a fencing", freeze_active, fenced=("active",), budget=FAILOVER),
+    Scenario("secrets watched in a switchover", switch_over, budget=budgets.FAILOVER),
+    Scenario("secrets watched in a fencing", freeze_active, fenced=("active",), budget=budgets.FAILOVER),
 )
 # What makes the next run write each password again, without harm to anybody: files that others may read, and an account that
 # no client of the scenarios uses with another password, by its stored form.

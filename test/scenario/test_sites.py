@@ -11,13 +11,12 @@ import pytest
 from hadblab import ssh
 from hadblab.redfish_bmc import VIEWER
 from hadblab.seed_salt import FORMULA, PILLAR
-from scenario import sites
+from scenario import budgets, sites
 from scenario.faults import faults
 from scenario.formula import pillars
-from scenario.formula.interrupt import wait_minions
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
-from scenario.scenario import FAILOVER, Scenario, play
+from scenario.scenario import Scenario, play
 from scenario.session import build, down
 from scenario.sites import Played, Site
 from scenario.wait import until
@@ -25,8 +24,8 @@ from scenario.wait import until
 pytestmark = pytest.mark.sites
 
 _FAULTS = (
-    Scenario("power cut", faults.power_off_active, fenced=("active",), budget=FAILOVER),
-    Scenario("frozen node", faults.freeze_active, fenced=("active",), budget=FAILOVER),
+    Scenario("power cut", faults.power_off_active, fenced=("active",), budget=budgets.FAILOVER),
+    Scenario("frozen node", faults.freeze_active, fenced=("active",), budget=budgets.FAILOVER),
 )
 # Each table is a file that is flushed.
 _TABLES_SECONDS = 1200.0
@@ -104,7 +103,7 @@ def _build_in(lab: Lab, environment: str) -> None:
     ssh.send(lab.run, "salt", json.dumps(roots).encode(), "tee", "/etc/salt/master.d/site.conf")
     move = f'sed -i \'s/"base"/"{environment}"/\' {PILLAR}/top.sls; rm -r /var/cache/salt/master/extmods; systemctl restart salt-master'
     lab.ask("salt", move, timeout=UP_SECONDS)
-    wait_minions(lab)
+    lab.wait_minions()
     lab.verb("salt-run", "saltutil.sync_all", f"saltenv=base,{environment}")
     done = lab.runner("deploy")
     assert done["result"] == "ok", done

@@ -12,13 +12,12 @@ import pytest
 from hadblab import ssh
 from hadblab.seed_salt import FORMULA
 from scenario.faults.faults_upgrade import upgrade_from
-from scenario.formula.interrupt import wait_minions
 from scenario.formula.pillars import saying
 from scenario.lab import VERB_SECONDS, Lab
 from scenario.session import Session
 from scenario.stage import wait_whole
 
-pytestmark = [pytest.mark.faults, pytest.mark.position(135)]
+pytestmark = pytest.mark.faults
 
 _MASTER = "salt"
 # All else in the lab's configuration makes Salt more patient, or quicker to come back.
@@ -54,7 +53,7 @@ def stock(blank: Lab, session: Session) -> Iterator[Lab]:
         for node in blank.nodes:
             blank.ask(node, f"touch {_LOG}")
             _configure(blank, node, "minion", _OF_MINION, schedule=_SCHEDULE)
-        wait_minions(blank)
+        blank.wait_minions()
         yield blank
 
 

@@ -10,22 +10,23 @@ from pathlib import Path
 
 import pytest
 
-from scenario import file_server
+from scenario import budgets, file_server
 from scenario.at_once import of_each
 from scenario.faults import faults_sbd
+from scenario.faults.faults import switch_over_unrefused
 from scenario.faults.faults_serving import update_concurrently
 from scenario.formula import pillars, released
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.marks import needs_blank
 from scenario.results import Result
-from scenario.scenario import NO_OUTAGE, Scenario, play
+from scenario.scenario import Scenario, hold
 from scenario.session import Session, build
-from scenario.stage import Stage, home_of, wait_whole
+from scenario.stage import Stage, home_of, in_glance, wait_whole
 
 pytestmark = pytest.mark.upgrade
 
-# The results are kept by name, and `make faults` has two runs.
+# `make faults` has a shard on Debian 12 too.
 _ON = " on Debian 12" if os.environ.get("DISTRO") == "debian12" else ""
 _WITH_ALL = faults_sbd.WITH_SBD | file_server.PILLAR
 # Whatever is restarted has another process. Of Salt's minion the first one: the others are its jobs.
@@ -54,9 +55,11 @@ def test_cluster_of_the_release_before_is_taken_over(
         build(blank)
         wait_whole(blank)
     act = partial(_upgrade_and_back, release=release)
-    result = play(blank, Scenario(f"upgrade from {release.name} and back{_ON}", act, budget=NO_OUTAGE))
-    record(result)
-    assert not result.findings, "\n" + "\n".join(result.findings)
+    hold(blank, Scenario(f"upgrade from {release.name} and back{_ON}", act), record)
+    if release.name == released.COMMITS[-1]:
+        build(blank)
+        moved = Scenario(f"switchover after the upgrade{_ON}", switch_over_unrefused, budget=budgets.FAILOVER)
+        hold(blank, moved, record)
 
 
 @needs_blank
@@ -64,26 +67,46 @@ def test_the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored(
     blank: Lab, session: Session, record: Callable[[Result], None], tmp_path
 ) -> None:
     session.touched()
-    file_server.prepare(blank)
-    with released.in_place(released.unpack(tmp_path, "aa3cc832")):
-        pillars.send(blank, _WITH_ALL)
-        pillars.refresh(blank)
-        build(blank)
-        _sql(blank, "CREATE TABLE kept (id INT PRIMARY KEY); INSERT INTO kept VALUES (1)")
-        backup = blank.runner("backup")["result"].split()[1]
-        _sql(blank, "INSERT INTO kept VALUES (2)")
-        assert "Saved snapshot" in blank.runner("offsite")["result"]
-    result = play(blank, Scenario(f"upgrade from aa3cc832 with sbd{_ON}", make_sbd_safe))
-    record(result)
-    assert not result.findings, "\n" + "\n".join(result.findings)
+    backup = _build_with_all(blank, released.unpack(tmp_path, "aa3cc832"))
+    hold(blank, Scenario(f"upgrade from aa3cc832 with sbd{_ON}", make_sbd_safe), record)
+    _restore_from_off_site(blank, backup)
 
-    last_good = _sql(blank, "INSERT INTO kept VALUES (3); SELECT @@last_gtid; DROP TABLE kept")
-    blank.ask(home_of(blank), f"rm -r /backup/{backup}")
-    assert backup in blank.runner("offsite", "fetch=True")["backups"]
-    restored = blank.runner("restore", f"until={last_good}", "replace=True")
+
+@needs_blank
+def test_a_cluster_with_sbd_and_backups_goes_up_and_back(
+    blank: Lab, session: Session, record: Callable[[Result], None], tmp_path
+) -> None:
+    session.touched()
+    release = released.unpack(tmp_path / released.COMMITS[-1], released.COMMITS[-1])
+    backup = _build_with_all(blank, release)
+    act = partial(_upgrade_and_back, release=release)
+    hold(blank, Scenario(f"upgrade from {release.name} and back, with sbd{_ON}", act), record)
+    build(blank)
+    _restore_from_off_site(blank, backup)
+
+
+def _build_with_all(lab: Lab, release: Path) -> str:
+    """Let a release build a cluster with SBD and an off-site copy, and return the name of its backup."""
+    file_server.prepare(lab)
+    with released.in_place(release):
+        pillars.send(lab, _WITH_ALL)
+        pillars.refresh(lab)
+        build(lab)
+        in_glance(lab, "CREATE TABLE kept (id INT PRIMARY KEY); INSERT INTO kept VALUES (1)")
+        backup: str = lab.runner("backup")["result"].split()[1]
+        in_glance(lab, "INSERT INTO kept VALUES (2)")
+        assert "Saved snapshot" in lab.runner("offsite")["result"]
+    return backup
+
+
+def _restore_from_off_site(lab: Lab, backup: str) -> None:
+    last_good = in_glance(lab, "INSERT INTO kept VALUES (3); SELECT @@last_gtid; DROP TABLE kept")
+    lab.ask(home_of(lab), f"rm -r /backup/{backup}")
+    assert backup in lab.runner("offsite", "fetch=True")["backups"]
+    restored = lab.runner("restore", f"until={last_good}", "replace=True")
     assert "downtime" in restored and "warnings" not in restored, restored
-    assert _sql(blank, "SELECT GROUP_CONCAT(id ORDER BY id) FROM kept") == "1,2,3"
-    file_server.fill(blank)
+    assert in_glance(lab, "SELECT GROUP_CONCAT(id ORDER BY id) FROM kept") == "1,2,3"
+    file_server.fill(lab)
 
 
 def make_sbd_safe(stage: Stage) -> None:
@@ -94,10 +117,6 @@ def make_sbd_safe(stage: Stage) -> None:
     assert faults_sbd.write_new_header(stage, _WITH_ALL) == (20, 40)
     stage.wait_told("OK: ")
     assert _processes(stage.lab) == running, "something was restarted"
-
-
-def _sql(lab: Lab, sql: str) -> str:
-    return lab.ask(home_of(lab), f"mariadb --skip-column-names glance --execute '{sql}'").stdout.strip()
 
 
 def _upgrade_and_back(stage: Stage, release: Path) -> None:
@@ -120,20 +139,24 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     assert (told["result"], told["changed"]) == ("ok", []), told
     stage.wait_told("OK: ")
     has_conflicts = before_1_1 and _has_snapshots(stage)
-    with pytest.raises(AssertionError, match="ERROR 1020") if has_conflicts else nullcontext():
-        update_concurrently(stage)
+    # The race is about a default of MariaDB's.
+    is_mariadb = lab.database["flavour"] == "mariadb"
+    if is_mariadb:
+        with pytest.raises(AssertionError, match="ERROR 1020") if has_conflicts else nullcontext():
+            update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "error" not in online, online
     assert ("innodb_io_capacity" in online["online"]) == (release.name in released.BEFORE_1_2), online
     if before_1_0:
         assert "innodb_buffer_pool_dump_pct" in online["online"], online
-    update_concurrently(stage)
+    if is_mariadb:
+        update_concurrently(stage)
     with released.in_place(release):
         build(lab)
     assert _processes(lab) == running, "something was restarted on the way back"
     if before_1_1:
         assert not [place for place in _settings(lab) if released.SINCE_1_0.search(place)]
-        holder = lab.ask(stage.active, "pgrep -x hadb-port", check=False).stdout
+        holder = lab.ask(stage.active, "pgrep -x hadb-port || true").stdout
         assert not holder, "the next server would find its port taken"
     if not before_1_0:
         stage.wait_told("OK: ")

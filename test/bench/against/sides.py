@@ -10,7 +10,6 @@ from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 from scenario.formula import released
-from scenario.formula.interrupt import wait_minions
 from scenario.lab import Lab, keep
 from scenario.session import build
 
@@ -56,4 +55,4 @@ def boot(lab: Lab, snapshot: str) -> None:
     lab.verb("restore", snapshot)
     hurry(lab)
     Ours(lab).whole()
-    wait_minions(lab)
+    lab.wait_minions()

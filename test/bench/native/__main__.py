@@ -8,7 +8,7 @@ import sys
 from functools import partial
 from typing import Any
 
-from scenario import long_run
+from scenario import debian, long_run
 from scenario.formula import released
 from scenario.lab import Lab
 from scenario.session import build, down, patient
@@ -114,7 +114,7 @@ class Bench:
         lab = containers.described(_DIRECTORY / MYSQL, {"hadb:database:flavour": "mysql"})
         with released.in_place(self._formulas[TODAY]):
             containers.start(lab)
-            containers.offer_mysql(lab)
+            debian.offer_mysql(lab)
             build(lab)
             Ours(lab).sql(data.ACCOUNTS + data.TABLE + _ROWS_OF_MYSQL)
             Turns(lab, _DIRECTORY, [SWITCHOVER.id], self._note).of_hadb(MYSQL, self._rounds)

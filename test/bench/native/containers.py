@@ -7,8 +7,6 @@ import re
 import shutil
 from pathlib import Path
 
-import mysql8
-from scenario import debian
 from scenario.formula import pillars, released
 from scenario.lab import CHECKOUT, PILLAR, UP_SECONDS, Lab
 
@@ -50,14 +48,6 @@ def described(directory: Path, more: pillars.More | None = None) -> Lab:
     said = pillars.text({**_WITHOUT_A_SAN, **(more or {})}, PILLAR.read_text(encoding="utf-8"))
     pillar.write_text(said, encoding="utf-8")
     return Lab(pillar, topology)
-
-
-def offer_mysql(lab: Lab) -> None:
-    """Let blank containers find MySQL 8.4."""
-    debian.offer(lab, "trixie", "install", *mysql8.DEPENDS)
-    debian.send(lab, "mysql", mysql8.packages("mysql-8.4"))
-    for node in lab.nodes:
-        lab.ask(node, f"{debian.using('trixie')}; {debian.using('mysql')}")
 
 
 def start(lab: Lab) -> None:

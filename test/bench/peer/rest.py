@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from scenario.formula.interrupt import wait_minions
 from scenario.formula.pillars import saying
 from scenario.lab import Lab
 from scenario.session import build
@@ -37,4 +36,4 @@ def _fail_over(lab: Lab) -> None:
     heal(lab)
     hurry(lab)
     wait_whole(lab)
-    wait_minions(lab)
+    lab.wait_minions()

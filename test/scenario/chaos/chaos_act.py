@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from dataclasses import replace
 
+from scenario.budgets import Budget
 from scenario.chaos.chaos_plan import Step
 from scenario.chaos.chaos_rules import ADDRESS, BACK, FENCED, UNDER_WAY, Fault, Moment, Pair, expected
 from scenario.faults.faults import SEEN_SECONDS
@@ -46,7 +47,7 @@ def act(pair: Pair, stage: Stage) -> None:
         come = _sign(pair.moment, stage, since) if pair.moment else None
         _strike(pair.first, stage, taken_back)
         if pair.moment and come:
-            bound = COLD_START if pair.moment.fact == BACK else max(pair.first.budget, SEEN_SECONDS)
+            bound = COLD_START if pair.moment.fact == BACK else _bound(pair.first.budget, stage)
             poll = _LOG_POLL if pair.moment.fact == FENCED else _POLL
             until(come, bound, f"it does not come to this: {pair.moment.text}", poll)
             # Not to wait for anything: where in that step the fault comes is part of the plan.
@@ -70,6 +71,10 @@ def booted(samples: Iterable[Sample], before: Iterable[str]) -> bool:
     """Return whether samples of a node are of another boot than those before."""
     known = set(before)
     return any(sample.boot not in known for sample in samples)
+
+
+def _bound(budget: Budget, stage: Stage) -> float:
+    return max(stage.pace.seconds(budget), SEEN_SECONDS)
 
 
 def _strike(fault: Fault, stage: Stage, taken_back: ExitStack) -> None:
@@ -103,7 +108,7 @@ def _settle(pair: Pair, stage: Stage, since: float) -> None:
     """
     wanted = expected(pair)
     for part in dict.fromkeys(wanted.fenced):
-        stage.wait_fenced(stage.node(part), max(wanted.budget, SEEN_SECONDS))
-    stage.writer.wait_writing(since, wanted.budget)
+        stage.wait_fenced(stage.node(part), _bound(wanted.budget, stage))
+    stage.writer.wait_writing(since, _bound(wanted.budget, stage))
     if calm := min(pair.first.calm, pair.second.calm):
         stage.watch(calm)

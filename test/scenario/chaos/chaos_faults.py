@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from scenario import sites
+from scenario import budgets, sites
 from scenario.chaos.chaos_plan import Table
 from scenario.chaos.chaos_rules import (
     ACTIVE,
@@ -27,10 +27,9 @@ from scenario.chaos.chaos_rules import (
 )
 from scenario.chaos.chaos_work import WORK
 from scenario.faults import scenarios
-from scenario.faults.faults import CALM, LOST_ARRAY, LOST_PATH, PIDS, WAKE
+from scenario.faults.faults import CALM, PIDS, WAKE
 from scenario.faults.faults_network import LOSS
 from scenario.faults.faults_node import NO_MEMORY, busy
-from scenario.scenario import FAILOVER, NO_OUTAGE
 from scenario.stage import Stage
 
 # What happens most often, or matters most. The other scenarios weigh 1.
@@ -90,7 +89,7 @@ def _jump_clock(stage: Stage, node: str) -> Iterator[None]:
 def _of_either(part: str) -> tuple[Fault, ...]:
     """Return the faults of the active node (its cases are those of ``fault_cases.py``) or of the passive one."""
     active = part == ACTIVE
-    outage = FAILOVER if active else NO_OUTAGE
+    outage = budgets.FAILOVER if active else budgets.NO_OUTAGE
 
     def cases(*ids: str) -> tuple[str, ...]:
         return ids if active else ()
@@ -109,15 +108,15 @@ def _of_either(part: str) -> tuple[Fault, ...]:
         # In company the active may also get rid of the database before anybody has to fence it. It is healed at once, as
         # in the scenario of its own: a node that boots without the array is another fault.
         Fault(f"all storage paths of the {part} lost", _by_lab("cut san1 {}", "cut san2 {}"), part, 2.0,
-              ("S1",) if active else ("S2",), perhaps=(part,) if active else (), budget=LOST_ARRAY if active else NO_OUTAGE,
+              ("S1",) if active else ("S2",), perhaps=(part,) if active else (), budget=budgets.LOST_ARRAY if active else budgets.NO_OUTAGE,
               calm=0.0 if active else CALM, **gone(also=paths)),
         *(Fault(f"path {path.split()[1]} of the {part} lost", _by_lab(f"cut {path.split()[1]} {{}}"), part, 0.5, cases("S6"),
-                budget=LOST_PATH, loses=frozenset({path})) for path in paths),
+                budget=budgets.LOST_PATH, loses=frozenset({path})) for path in paths),
         Fault(f"{part} without processor time", busy, part, 1.0, cases("A7"), traits=slow),
         Fault(f"clock of the {part} jumps", _jump_clock, part, 0.5, cases("A10")),
-        Fault(f"server of the {part} killed", _by_script(f"kill -9 {PIDS}"), part, 3.0, cases("D1"), budget=FAILOVER,
+        Fault(f"server of the {part} killed", _by_script(f"kill -9 {PIDS}"), part, 3.0, cases("D1"), budget=budgets.FAILOVER,
               explained=("db-server",), traits=server),
-        Fault(f"{part} out of memory", _by_script(NO_MEMORY), part, 1.0, cases("A8"), budget=FAILOVER,
+        Fault(f"{part} out of memory", _by_script(NO_MEMORY), part, 1.0, cases("A8"), budget=budgets.FAILOVER,
               explained=("db-server",), traits=server),
     )  # fmt: skip
 
@@ -131,9 +130,9 @@ def _of_a_cable(cable: str) -> tuple[Fault, ...]:
 
 FAULTS = (
     *_of_either(ACTIVE),
-    Fault("server of the active hung", _by_script(f"kill -STOP {PIDS}"), ACTIVE, 2.0, ("D2",), budget=FAILOVER,
+    Fault("server of the active hung", _by_script(f"kill -STOP {PIDS}"), ACTIVE, 2.0, ("D2",), budget=budgets.FAILOVER,
           explained=("db-server",), traits=frozenset({STRIKES_SERVER, HANGS})),
-    Fault("planned switchover", _standby, ACTIVE, 2.0, budget=FAILOVER, loses=frozenset({ACTIVE}), traits=frozenset({STAYS})),
+    Fault("planned switchover", _standby, ACTIVE, 2.0, budget=budgets.FAILOVER, loses=frozenset({ACTIVE}), traits=frozenset({STAYS})),
     *_of_either(PASSIVE),
     *_of_a_cable("hb1"),
     *_of_a_cable("hb2"),

@@ -10,8 +10,9 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.faults.faults import CALM
-from scenario.scenario import COLD_START, NO_OUTAGE
 from scenario.stage import Stage
 from scenario.verdict.sample import MOUNT, SERVER, VOLUME
 
@@ -78,7 +79,7 @@ class Fault:
     cases: tuple[str, ...] = ()
     fenced: tuple[str, ...] = ()
     perhaps: tuple[str, ...] = ()
-    budget: float = NO_OUTAGE
+    budget: Budget = budgets.NO_OUTAGE
     explained: tuple[str, ...] = ()
     loses: frozenset[str] = frozenset()
     traits: frozenset[str] = frozenset()
@@ -121,7 +122,7 @@ class Expected:
 
     fenced: tuple[str, ...]
     perhaps: tuple[str, ...]
-    budget: float
+    budget: Budget
     explained: tuple[str, ...]
     cases: tuple[str, ...]
 
@@ -184,7 +185,7 @@ def expected(pair: Pair) -> Expected:
         cases = (*cases, "C4")
     if pair.moment and _spoils_the_start(pair.moment, second) and other_part(second.at) in first.loses:
         # The cluster does not start it there again, and waits for the other node to boot.
-        budget += COLD_START
+        budget += budgets.COLD_START
     return Expected(fenced, perhaps, budget, _once(*first.explained, *second.explained), _once(*cases))
 
 

@@ -10,18 +10,19 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Any
 
+from scenario import budgets
 from scenario.chaos.chaos_rules import LASTS, MOVES, PASSIVE, SLOWS, STAYS, Fault, Harm
 from scenario.faults.faults import SEEN_SECONDS
 from scenario.formula import released
-from scenario.formula.salt_result import changed, failed, minions
+from scenario.formula.salt_result import changed
 from scenario.lab import ORCHESTRATION_SECONDS, document
-from scenario.scenario import FAILOVER
 from scenario.stage import WHOLE_SECONDS, Stage
 from scenario.wait import until
 
-# `salt` gives up on a busy minion, whose run goes on. A change of release keeps it busy for over a minute.
-_PATIENTLY = ("queue=True", "--timeout=240")
+# A change of release keeps a minion busy for over a minute. One that is lost meanwhile is waited for this long.
+_JOB_SECONDS = 240
 
 
 def _meanwhile(*words: str) -> Harm:
@@ -86,31 +87,34 @@ def _upgrade(stage: Stage, node: str) -> Iterator[None]:
         WHOLE_SECONDS,
         "a node has not joined again",
     )
-    until(lambda: _sync_modules(stage) == set(stage.lab.nodes), WHOLE_SECONDS, "a minion does not answer")
-    for node, states in minions(document(stage.lab.apply(*_PATIENTLY))).items():
-        assert not failed(states), f"{node}: {failed(states)}"
+    stage.lab.job("saltutil.sync_all")
+    stage.lab.repair()
 
 
 def _roll_back(stage: Stage) -> None:
-    """Apply the master's formula to the nodes that the other fault has left."""
-    synced = _sync_modules(stage)
-    if not synced:
-        return
-    done = stage.lab.apply(*_PATIENTLY, "--list", target=",".join(synced))
-    # For a node that is lost meanwhile, `salt` prints a text or nothing.
-    answers = {node: result for node, result in document(done).items() if not isinstance(result, str)}
+    """Apply the master's formula to the nodes that the other fault has left. The plan always leaves one."""
+    answers = _of_the_living(stage, "state.apply", "hadb", on=_sync_modules(stage))
     for node, states in answers.items():
         assert isinstance(states, dict) and changed(states), (
             f"{node} did not get the release before: {states}"
         )
 
 
-def _sync_modules(stage: Stage) -> set[str]:
+def _sync_modules(stage: Stage) -> list[str]:
     """Return the nodes that got the master's modules. With another release's, a node refuses every state."""
-    done = stage.lab.verb(
-        "salt", "--out=json", "--static", "-t", "60", "db*", "saltutil.sync_all", check=False
-    )
-    return {node for node, synced in document(done).items() if isinstance(synced, dict)}
+    living = [node for node in stage.lab.nodes if stage.lab.view(node)]
+    return list(_of_the_living(stage, "saltutil.sync_all", on=living))
+
+
+def _of_the_living(stage: Stage, *words: str, on: list[str]) -> dict[str, Any]:
+    """Return a job's results by node. Raises AssertionError if there is none."""
+    assert on, f"no node is there for {words[0]}"
+    # Not by `job`: it would wait for a node that the other fault keeps away.
+    told = document(stage.lab.publish(*words, on=on, seconds=_JOB_SECONDS))
+    # For a node that is lost meanwhile, `salt` prints a text.
+    answers = {node: result for node, result in told.items() if not isinstance(result, str)}
+    assert answers, f"no node has answered {words[0]}: {told}"
+    return answers
 
 
 def _joined(stage: Stage, node: str) -> bool:
@@ -126,6 +130,6 @@ WORK = (
     Fault("formula upgraded", _upgrade, "", 2.0, traits=_AT_WORK),
     Fault("proofs asked for", _meanwhile("salt-run", "hadb.verify"), "", 0.5, traits=_AT_WORK),
     Fault("status asked for", _meanwhile("salt-run", "hadb.status"), "", 0.5, traits=_AT_WORK),
-    Fault("switchover by the operator", _switchover, "", 2.0, budget=FAILOVER, traits=_AT_WORK | {MOVES}),
+    Fault("switchover by the operator", _switchover, "", 2.0, budget=budgets.FAILOVER, traits=_AT_WORK | {MOVES}),
     Fault("passive emptied for patches", _maintenance, PASSIVE, 1.0, loses=frozenset({PASSIVE}), traits=_AT_WORK | {STAYS}),
 )  # fmt: skip

@@ -2,6 +2,7 @@
 
 Run inside the lab's network as ``client.py write LOG`` or ``client.py read``, with the database's
 address as one JSON document on standard input: ``{host, port, user, password, database, table}``.
+``patience`` may give the seconds for which the writer waits for an answer.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ def open_connection(settings: Settings, *, answer: float) -> pymysql.Connection:
 def _connect(settings: Settings, log: TextIO) -> pymysql.Connection | None:
     began = time.monotonic()
     try:
-        connection = open_connection(settings, answer=ANSWER_SECONDS)
+        connection = open_connection(settings, answer=settings.get("patience", ANSWER_SECONDS))
         with connection.cursor() as cursor:
             cursor.execute(
                 f"CREATE TABLE IF NOT EXISTS {quoted(settings['table'])} "

@@ -21,6 +21,10 @@ class Gap:
         """Its length."""
         return self.end - self.start
 
+    def seconds_outside(self, others: Iterable[Gap]) -> float:
+        """Return its length without the parts that lie in others, which do not overlap."""
+        return self.seconds - sum(max(0, min(self.end, one.end) - max(self.start, one.start)) for one in others)
+
 
 @dataclass(frozen=True)
 class ClientLog:
@@ -34,10 +38,14 @@ class ClientLog:
 
         Raises ValueError when nothing was ever acknowledged: there is nothing to measure from.
         """
+        return max(self.gaps(end), key=lambda gap: gap.seconds)
+
+    def gaps(self, end: float) -> list[Gap]:
+        """Return each time between two acknowledgements, and that from the last one to ``end``. Raises as above."""
         times = sorted(self.acked.values())
         if not times:
             raise ValueError("the client never got an acknowledgement")
-        return max((Gap(*pair) for pair in pairwise([*times, max(end, times[-1])])), key=lambda gap: gap.seconds)
+        return [Gap(*pair) for pair in pairwise([*times, max(end, times[-1])])]
 
 
 def records(lines: Iterable[str]) -> Iterator[dict[str, Any]]:

@@ -23,8 +23,9 @@ _ENOUGH = 20
 class Writer:
     """A client with a table of its own, named after the scenario."""
 
-    def __init__(self, lab: Lab, name: str, directory: Path) -> None:
+    def __init__(self, lab: Lab, name: str, directory: Path, patience: float = client.ANSWER_SECONDS) -> None:
         self.lab = lab
+        self._patience = patience
         self.log = directory / "client.jsonl"
         self.log.unlink(missing_ok=True)
         # The run's start in the name: rows of an earlier run in the same lab are not this one's.
@@ -37,7 +38,7 @@ class Writer:
             self.lab.python(_PROGRAM, "write", str(self.log)), stdin=subprocess.PIPE, text=True
         )
         assert self._process.stdin
-        self._process.stdin.write(json.dumps(self.settings()))
+        self._process.stdin.write(json.dumps({**self.settings(), "patience": self._patience}))
         self._process.stdin.close()
         until(lambda: len(self.read().acked) >= _ENOUGH, _FIRST_SECONDS, "the client does not get its first answers")
 

@@ -11,7 +11,7 @@ from scenario import results
 from scenario.client import pulse
 from scenario.cloud import page, users
 from scenario.faults.faults import PIDS
-from scenario.figures import KEPT
+from scenario.results import KEPT
 from scenario.scenario import FAILOVER
 from scenario.stage import clean_up, wait_whole
 from scenario.wait import until

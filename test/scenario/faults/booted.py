@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from hadblab import uml
 from scenario.at_once import of_each
-from scenario.formula.interrupt import wait_minions
 from scenario.formula.salt_result import failed
 from scenario.lab import Lab
 from scenario.stage import WHOLE_SECONDS, wait_whole
@@ -64,7 +63,7 @@ def boot(lab: Lab, group: str) -> None:
         ], names
 
     of_each(lab.nodes, check)
-    wait_minions(lab)
+    lab.wait_minions()
 
 
 def boot_as_hadb_leaves_them(lab: Lab, group: str) -> None:

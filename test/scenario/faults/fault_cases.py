@@ -1,7 +1,7 @@
 """The faults that a two-node database on a shared disk has to survive, merged from what other projects test.
 
 From Pacemaker's CTS, crmsh, SUSE, Azure, Red Hat, Patroni and Jepsen. After each the invariants of ``invariants.py``
-hold. Which scenarios play a case is told by :attr:`scenario.scenario.Scenario.cases`, which other tests do by :data:`TESTS`;
+hold. Which scenarios play a case is told by :attr:`scenario.scenario.Scenario.cases`;
 what nothing plays is not shown to work.
 """
 
@@ -11,8 +11,6 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN, worst
-
-NOT_PLAYED = "not played"
 
 CASES = {
     "A1": "active powered off: fenced, takeover",
@@ -91,42 +89,18 @@ CASES = {
 }
 
 
-# Cases that tests beside the scenarios play; they count when the test was run, and passed, as scenarios do.
-TESTS: Mapping[str, tuple[str, ...]] = {
-    # The orchestration killed, one node's power cut among the packages, the other's among the once-only steps.
-    "test_build.py::test_build_goes_on_after_interruptions": ("M2", "M5"),
-    "test_build.py::test_second_apply_changes_nothing": ("M4",),
-    "test_faults.py::test_orchestration_finds_nothing_to_do_after_all_faults": ("M4",),
-}
-
-
-def key_of(nodeid: str) -> str:
-    """Return a key of :data:`TESTS` from pytest's id: ``DIRECTORY/FILE::NAME[PARAMETERS]``."""
-    return nodeid.rpartition("/")[2].partition("[")[0]
-
-
-def verdicts_of(played: Iterable[tuple[Collection[str], str]], tests: Mapping[str, bool]) -> dict[str, str]:
-    """Return the verdict on each case that was played: the worst one, wherever it was.
-
-    played
-        The cases of each scenario that was played, and its verdict.
-    tests
-        Tests that were run, by their keys in :data:`TESTS`, and whether they passed; others do not count.
-    """
+def verdicts_of(played: Iterable[tuple[Collection[str], str]]) -> dict[str, str]:
+    """Return the worst verdict on each case that was played, from the cases and the verdict of each scenario."""
     found: dict[str, list[str]] = {}
-    for cases, one in [*played, *((TESTS.get(name, ()), PASS if passed else FAIL) for name, passed in tests.items())]:
+    for cases, one in played:
         for case in cases:
             found.setdefault(case, []).append(one)
     return {case: worst(found[case]) for case in CASES if case in found}
 
 
-def report(verdicts: Mapping[str, str], everything: bool) -> list[str]:
-    """Return the verdicts for people: a line for each case, and how many there are of each.
-
-    everything
-        Whether each case was to be played; otherwise those that were not are only named.
-    """
-    lines = [f"{case:4} {verdicts.get(case, NOT_PLAYED):10}  {words}" for case, words in CASES.items() if everything or case in verdicts]
+def report(verdicts: Mapping[str, str]) -> list[str]:
+    """Return the verdicts for people: a line for each case that was played, and how many there are of each."""
+    lines = [f"{case:4} {one:10}  {CASES[case]}" for case, one in verdicts.items()]
     counts = Counter(verdicts.values())
     total = ", ".join(f"{counts[one]} {word}" for one, word in ((PASS, "passed"), (FAIL, "failed"), (UNKNOWN, "unknown")))
     return [*lines, f"{coverage(verdicts)}: {total}"]

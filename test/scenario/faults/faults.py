@@ -6,9 +6,10 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scenario import budgets
 from scenario.formula.salt_result import changed, failed, minions
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
-from scenario.scenario import COLD_START, CUT_OFF, FAILOVER, Scenario
+from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
@@ -162,29 +163,22 @@ def salt_during_failover(stage: Stage) -> None:
     applying = stage.lab.background("salt", "*", "state.apply", "hadb", log=stage.writer.log.parent / "apply.txt")
     stage.wait_home(stage.passive)
     applying.wait(ORCHESTRATION_SECONDS)
-    # The command gives up a minion that is too busy to confirm its job, and the job goes on.
-    until(lambda: _runs_no_states(stage.lab, stage.passive), ORCHESTRATION_SECONDS, "the first run does not end", POLL)
-    states = minions(document(stage.lab.apply(target=stage.passive)))[stage.passive]
+    states = minions(document(stage.lab.apply(on=[stage.passive])))[stage.passive]
     assert not failed(states), failed(states)
     assert not changed(states), changed(states)
     stage.wait_served(time.monotonic())
 
 
-def _runs_no_states(lab: Lab, node: str) -> bool:
-    asked = lab.verb("salt", "--out=json", "--static", "-t", "60", node, "state.running", check=False)
-    return bool(document(asked).get(node) == [])
-
-
 SCENARIOS = (
-    Scenario("server killed", kill_server, budget=FAILOVER, explained=("db-server",), cases=("D1",), tier="nightly"),
-    Scenario("planned switchover", switch_over_unrefused, budget=FAILOVER, tier="smoke"),
+    Scenario("server killed", kill_server, budget=budgets.FAILOVER, explained=("db-server",), cases=("D1",), tier="nightly"),
+    Scenario("planned switchover", switch_over_unrefused, budget=budgets.FAILOVER, tier="smoke"),
     Scenario("one heartbeat cable cut", cut_one_cable, cases=("N1",), tier="nightly"),
     Scenario("both heartbeat cables cut", cut_both_cables, fenced=("passive",), cases=("N2", "F5")),
-    Scenario("active powered off", power_off_active, fenced=("active",), budget=FAILOVER, cases=("A1", "S12"), tier="smoke"),
-    Scenario("active frozen", freeze_active, fenced=("active",), budget=FAILOVER, cases=("A5",), tier="smoke"),
-    Scenario("one storage path of the active lost", cut_one_path, budget=LOST_PATH, cases=("S6",), tier="nightly"),
-    Scenario("all storage paths of the active lost", cut_all_paths_watched, fenced=("active",), budget=CUT_OFF, cases=("S1",), tier="nightly"),
+    Scenario("active powered off", power_off_active, fenced=("active",), budget=budgets.FAILOVER, cases=("A1", "S12"), tier="smoke"),
+    Scenario("active frozen", freeze_active, fenced=("active",), budget=budgets.FAILOVER, cases=("A5",), tier="smoke"),
+    Scenario("one storage path of the active lost", cut_one_path, budget=budgets.LOST_PATH, cases=("S6",), tier="nightly"),
+    Scenario("all storage paths of the active lost", cut_all_paths_watched, fenced=("active",), budget=budgets.LOST_LUNS, cases=("S1",), tier="nightly"),
     Scenario("passive powered off", power_off_passive, fenced=("passive",), cases=("A2",), tier="nightly"),
-    Scenario("salt applied during a failover", salt_during_failover, fenced=("active",), budget=FAILOVER, cases=("M1", "M2")),
-    Scenario("both powered off and back", power_off_both, budget=COLD_START, cases=("A11", "C7")),
+    Scenario("salt applied during a failover", salt_during_failover, fenced=("active",), budget=budgets.FAILOVER, cases=("M1", "M2")),
+    Scenario("both powered off and back", power_off_both, budget=budgets.COLD_START, cases=("A11", "C7")),
 )

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from scenario import budgets
 from scenario.faults.faults import POLL, SEEN_SECONDS
 from scenario.formula.pillars import GONE, saying
 from scenario.formula.salt_result import changed, failed
-from scenario.scenario import NO_OUTAGE, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
@@ -84,7 +85,7 @@ def _there(stage: Stage) -> bool:
 def _undisturbed(stage: Stage, server: str) -> None:
     assert stage.server(stage.active) == server, "the server was restarted"
     gap = stage.writer.read().longest_gap(0.0).seconds
-    assert gap < NO_OUTAGE, f"the client of the other address waited {gap:.1f} s"
+    assert gap < stage.pace.seconds(budgets.NO_OUTAGE), f"the client of the other address waited {gap:.1f} s"
 
 
 SCENARIOS = (

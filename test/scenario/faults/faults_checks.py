@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scenario import budgets
 from scenario.faults.faults import POLL, cut_each_cable
 from scenario.faults.faults_monitor import wait_ok
 from scenario.scenario import Scenario
@@ -12,8 +13,6 @@ from scenario.stage import Stage
 from scenario.wait import until
 
 _A_MINUTE = 60.0
-# Commits stall until the path has timed out.
-_PATH_FAILOVER = 30.0
 _COROSYNC = "/etc/corosync/corosync.conf"
 _VGS = "/usr/local/sbin/vgs"
 
@@ -86,7 +85,7 @@ def unplug_a_bond(stage: Stage) -> None:
 
 
 SCENARIOS = (
-    Scenario("status, a path is down", lose_a_path, budget=_PATH_FAILOVER),
+    Scenario("status, a path is down", lose_a_path, budget=budgets.LOST_PATH),
     Scenario("status, a restart of corosync is due", change_the_port),
     Scenario("status, vgs hangs on the passive", hang_vgs),
 )

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
+from scenario import budgets
 from scenario.faults.faults import CALM, DEVICES, PIDS, POLL, RESOURCES, SEEN_SECONDS, full
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage, wait_whole
@@ -182,15 +183,15 @@ def _maintenance(stage: Stage) -> Iterator[None]:
 
 
 SCENARIOS = (
-    Scenario("corosync killed on the active", kill_corosync, fenced=("active",), budget=FAILOVER, cases=("C1",)),
+    Scenario("corosync killed on the active", kill_corosync, fenced=("active",), budget=budgets.FAILOVER, cases=("C1",)),
     Scenario("helpers of pacemaker killed", kill_helpers, explained=DEVICES, cases=("C2",)),
     Scenario("pacemakerd killed", kill_pacemakerd, cases=("C2",), tier="nightly"),
-    *(Scenario(f"{daemon} killed", partial(kill_daemon, daemon), perhaps=("active", "passive"), budget=FAILOVER,
+    *(Scenario(f"{daemon} killed", partial(kill_daemon, daemon), perhaps=("active", "passive"), budget=budgets.FAILOVER,
                explained=RESOURCES, cases=("C2",)) for daemon in _HOLD_SOMETHING),
     Scenario("pacemakerd of the active stopped", stop_pacemakerd, cases=("C3",)),
     Scenario("configuration of the passive deleted", delete_cib, cases=("C5",)),
     Scenario("pacemaker restarted, resources go on", reattach, cases=("C9",)),
     Scenario("disk full when the configuration changes", fill_var, cases=("C10",), tier="nightly"),
-    Scenario("server killed in maintenance", kill_in_maintenance, budget=FAILOVER, explained=("db-server",), cases=("C6",)),
-    Scenario("whole cluster restarted", restart_cluster, budget=FAILOVER, cases=("C8",)),
+    Scenario("server killed in maintenance", kill_in_maintenance, budget=budgets.FAILOVER, explained=("db-server",), cases=("C6",)),
+    Scenario("whole cluster restarted", restart_cluster, budget=budgets.FAILOVER, cases=("C8",)),
 )

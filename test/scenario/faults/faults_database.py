@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 
+from scenario import budgets
 from scenario.client.loader import DENIED, loaded, login
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, full, kill_server, strike
 from scenario.formula.salt_result import changed, failed
@@ -71,7 +72,8 @@ def refuse_to_start(stage: Stage) -> None:
     lab.ask(stage.active, f"kill -9 {PIDS}")
     reasons = stage.wait_refused("db-server", lab.nodes, FAILOVER)
     assert all("ended while it started" in reason for reason in reasons), reasons
-    lab.apply()
+    with stage.own_work():
+        lab.apply()
     forget(lab, stage.active)
     stage.wait_served(time.monotonic())
 
@@ -180,14 +182,14 @@ def _sql(stage: Stage, node: str, text: str, password: str = "") -> str:
 
 
 SCENARIOS = (
-    Scenario("server hung", hang_server, budget=FAILOVER, explained=("db-server",), cases=("D2",), tier="nightly"),
-    Scenario("server hangs when it is to stop", hang_at_stop, budget=FAILOVER, explained=("db-server",), cases=("D3",), tier="nightly"),
-    Scenario("server killed again and again", crash_again_and_again, budget=FAILOVER, explained=("db-server",), cases=("D4",), tier="nightly"),
-    Scenario("power cut with a full redo log", take_over_full_redo_log, fenced=("active",), budget=_RECOVERY, cases=("D5",)),
-    Scenario("server refuses to start", refuse_to_start, budget=FAILOVER, explained=("db-server",), cases=("D6",)),
-    Scenario("no connection left", use_up_connections, budget=FAILOVER, cases=("D7",)),
+    Scenario("server hung", hang_server, budget=budgets.FAILOVER, explained=("db-server",), cases=("D2",), tier="nightly"),
+    Scenario("server hangs when it is to stop", hang_at_stop, budget=budgets.FAILOVER, explained=("db-server",), cases=("D3",), tier="nightly"),
+    Scenario("server killed again and again", crash_again_and_again, budget=budgets.FAILOVER, explained=("db-server",), cases=("D4",), tier="nightly"),
+    Scenario("power cut with a full redo log", take_over_full_redo_log, fenced=("active",), budget=budgets.COLD_START, cases=("D5",)),
+    Scenario("server refuses to start", refuse_to_start, budget=budgets.FAILOVER, explained=("db-server",), cases=("D6",)),
+    Scenario("no connection left", use_up_connections, budget=budgets.FAILOVER, cases=("D7",)),
     Scenario("passwords changed in the server", change_passwords, cases=("D8",)),
-    Scenario("data directory full", fill_data_directory, budget=FAILOVER, explained=("db-server",), cases=("D9",), tier="nightly"),
-    Scenario("killed in a huge transaction", crash_in_huge_transaction, budget=FAILOVER, explained=("db-server",), cases=("D10",)),
+    Scenario("data directory full", fill_data_directory, budget=budgets.FAILOVER, explained=("db-server",), cases=("D9",), tier="nightly"),
+    Scenario("killed in a huge transaction", crash_in_huge_transaction, budget=budgets.FAILOVER, explained=("db-server",), cases=("D10",)),
     Scenario("second server started on the passive", start_a_second_server, cases=("D11",), tier="nightly"),
 )

@@ -6,6 +6,8 @@ import re
 import time
 
 from hadb_core.storage import reservation
+from scenario import budgets
+from scenario.budgets import Budget, Timer
 from scenario.faults import bmc_password
 from scenario.faults.faults import CALM, DEVICES, POLL, SEEN_SECONDS
 from scenario.faults.faults_network import TOLD_SECONDS
@@ -225,24 +227,25 @@ def _stay_blocked(stage: Stage) -> None:
 
 
 # A node that cannot be fenced is an outage of its own; what counts is that it ends with the fault.
-_UNTIL_HEALED = _BLOCKED + 2 * FAILOVER
+_UNTIL_HEALED = Budget(work=50, timers=(Timer.SILENT_BMC,), fault=_BLOCKED) + budgets.FAILOVER
+_BY_RESERVATION = Budget(timers=(Timer.SILENT_BMC, Timer.RESERVATION)) + budgets.FAILOVER
 SCENARIOS = (
     Scenario("bmc and then power of the active lost", lose_bmc, fenced=("active",), fencing_fails=("active",),
              budget=_UNTIL_HEALED, explained=DEVICES, cases=("F1",)),
     Scenario("password changed at the bmc", change_password, explained=DEVICES, cases=("F2",)),
-    Scenario("bmc needs 20 s to switch off", switch_off_slowly, fenced=("active",), budget=FAILOVER, cases=("F3",)),
-    Scenario("fenced node switched on at once", switch_on_at_once, fenced=("active",), budget=FAILOVER, cases=("F6",)),
+    Scenario("bmc needs 20 s to switch off", switch_off_slowly, fenced=("active",), budget=Budget(fault=_SLOW_SECONDS, timers=(Timer.FENCING_DELAY,)) + budgets.FAILOVER, cases=("F3",)),
+    Scenario("fenced node switched on at once", switch_on_at_once, fenced=("active",), budget=budgets.FAILOVER, cases=("F6",)),
     Scenario("fencing confirmed by hand", confirm_by_hand, fenced=("active",), fencing_fails=("active",), budget=_UNTIL_HEALED,
              explained=DEVICES, cases=("F8",), not_with=(_SBD,)),
-    Scenario("bmc lies about a frozen active", lie_about_frozen, fenced=("active",), refused=("active",), budget=FAILOVER,
+    Scenario("bmc lies about a frozen active", lie_about_frozen, fenced=("active",), refused=("active",), budget=budgets.FAILOVER,
              pillar=_RESERVED, cases=("F4",)),
     Scenario("bmc of a frozen active lost", freeze_without_bmc, fenced=("active",), refused=("active",), fencing_fails=("active",),
-             budget=SECOND_LEVEL, explained=DEVICES, pillar=_RESERVED, cases=("F7",)),
+             budget=_BY_RESERVATION, explained=DEVICES, pillar=_RESERVED, cases=("F7",)),
     Scenario("bmc and power of the active lost together", lose_both, fenced=("active",), fencing_fails=("active",),
-             budget=SECOND_LEVEL, explained=DEVICES, pillar=_RESERVED, cases=("F7",)),
+             budget=_BY_RESERVATION, explained=DEVICES, pillar=_RESERVED, cases=("F7",)),
     Scenario("reservations, split without bmcs", split_without_bmcs, fenced=("passive",), refused=("passive",),
              fencing_fails=("passive",), explained=DEVICES, pillar=_RESERVED, cases=("F5",), not_with=(_SBD,)),
-    Scenario("path of the new active returns", path_returns, budget=FAILOVER, pillar=_RESERVED, cases=("S6",)),
-    Scenario("started alone by hand", start_without_the_other, fenced=("active",), budget=COLD_START, cases=("F9",),
+    Scenario("path of the new active returns", path_returns, budget=budgets.FAILOVER, pillar=_RESERVED, cases=("S6",)),
+    Scenario("started alone by hand", start_without_the_other, fenced=("active",), budget=budgets.COLD_START, cases=("F9",),
              not_with=(_QUORUM_DEVICE,)),
 )  # fmt: skip

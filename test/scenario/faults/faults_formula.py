@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from hadblab import ssh
+from scenario import budgets
 from scenario.client.loader import DENIED, login
 from scenario.faults.faults import POLL, SEEN_SECONDS
+from scenario.faults.faults_bmc import change_bmc_password
 from scenario.formula import digest
-from scenario.formula.interrupt import wait_minions
-from scenario.formula.pillars import refresh, saying
+from scenario.formula.pillars import saying
 from scenario.formula.salt_result import changed, failed, minions, orchestration
 from scenario.functions.function_call import SPARE
 from scenario.lab import ORCHESTRATION_SECONDS, document
@@ -35,8 +34,6 @@ _REMOVED = "hadb.removed"
 # What says that it is hadb's: of that only what it takes to use the LUNs may be left.
 _LEFT = "grep -rlE '^# Managed by (Salt .hadb|hadb)' /etc /usr/sbin /usr/lib/ocf /usr/lib/systemd"
 _STORAGE = ("/etc/lvm/", "/etc/multipath", "/etc/initramfs-tools/hooks/hadb-multipath", "/etc/apparmor.d/")
-# Seconds that everything takes away and builds again, while the database is down.
-_ANEW = 600.0
 
 
 def change_pillar(stage: Stage) -> None:
@@ -83,7 +80,7 @@ def interrupt(stage: Stage) -> None:
     before = digest.node(lab, stage.active)
     left = lab.ask(stage.active, _INTERRUPTED, check=False, timeout=_APPLY_SECONDS).stdout.strip()
     assert left == "1", "the run was through before it was killed, or did not start"
-    states = minions(document(lab.apply(target=stage.active)))[stage.active]
+    states = minions(document(lab.apply(on=[stage.active])))[stage.active]
     assert not failed(states) and changed(states), states
     assert digest.node(lab, stage.active) == before, "not everything was repaired"
     assert stage.server(stage.active) == server, "the server was restarted"
@@ -108,12 +105,12 @@ def change_secrets(stage: Stage) -> None:
     bmc = f"hadb:nodes:{stage.active}:bmc"
     old = lab.pillar["nodes"][stage.active]["bmc"]["password"]
     new = {f"{bmc}:password": _OTHER_BMC, f"hadb:database:accounts:{_VIP}:password": _OTHER_ACCOUNT}
-    _change_bmc(stage, {f"{bmc}:new_password": _OTHER_BMC})
+    change_bmc_password(stage, {f"{bmc}:new_password": _OTHER_BMC})
     with saying(lab, new):
         _converged(stage, _OTHER_BMC)
         assert login(lab, _VIP, _OTHER_ACCOUNT) == 0, "the account has not got its new password"
         assert login(lab, _VIP, lab.pillar["database"]["accounts"][_VIP]["password"]) == DENIED, "the old one still counts"
-    _change_bmc(stage, {**new, f"{bmc}:new_password": old})
+    change_bmc_password(stage, {**new, f"{bmc}:new_password": old})
     _converged(stage, old)
     assert login(lab, _VIP, lab.pillar["database"]["accounts"][_VIP]["password"]) == 0, "the account has not got its old password"
     assert stage.server(stage.active) == server, "the server was restarted"
@@ -133,7 +130,7 @@ def replace_node(stage: Stage) -> None:
     lab.verb("replace", lost, timeout=COLD_START)
     # As the runbook says: the master knows the old machine's key.
     lab.ask("salt", f"salt-key --yes --delete {lost}", timeout=SEEN_SECONDS)
-    wait_minions(lab)
+    lab.wait_minions()
     _orchestrated(stage, "test=True")
     _orchestrated(stage)
     assert stage.server(home) == server, "the server was restarted"
@@ -145,15 +142,16 @@ def begin_anew(stage: Stage) -> None:
     lab = stage.lab
     refused = failed(lab.sls(stage.active, _REMOVED))
     assert "crm resource stop db" in "".join(refused.values()), "hadb was taken off a node whose cluster runs"
-    lab.ask(stage.active, "crm --wait resource stop db", timeout=SEEN_SECONDS)
-    for node in lab.nodes:
-        lab.ask(node, "systemctl stop pacemaker corosync", timeout=SEEN_SECONDS)
-    for node in lab.nodes:
-        states = lab.sls(node, _REMOVED)
-        assert not failed(states) and changed(states), states
-        left = lab.ask(node, _LEFT, check=False).stdout.split()
-        assert not [path for path in left if not path.startswith(_STORAGE)], f"left on {node}: {left}"
-    _orchestrated(stage)
+    with stage.own_work():
+        lab.ask(stage.active, "crm --wait resource stop db", timeout=SEEN_SECONDS)
+        for node in lab.nodes:
+            lab.ask(node, "systemctl stop pacemaker corosync", timeout=SEEN_SECONDS)
+        for node in lab.nodes:
+            states = lab.sls(node, _REMOVED)
+            assert not failed(states) and changed(states), states
+            left = lab.ask(node, f"{_LEFT} || true").stdout.split()
+            assert not [path for path in left if not path.startswith(_STORAGE)], f"left on {node}: {left}"
+        _orchestrated(stage)
 
 
 def mount_another_lun(stage: Stage) -> None:
@@ -183,21 +181,10 @@ def _applied(stage: Stage, *names: str) -> None:
     assert not failed(states) and changed(states), states
 
 
-def _change_bmc(stage: Stage, more: dict[str, Any]) -> None:
-    """Let the passive node give the active one's BMC the pillar's new password."""
-    address = stage.lab.pillar["nodes"][stage.active]["bmc"]["address"]
-    with saying(stage.lab, {"hadb:fencing:privlvl": "administrator", **more}):
-        refresh(stage.lab)
-        done = stage.lab.verb("salt", "--out=json", "--static", "-t", "60", stage.passive, "ipmitool.change_password", address)
-    answer = document(done)[stage.passive]
-    assert isinstance(answer, dict) and answer["proven"] is True, answer
-
-
 def _converged(stage: Stage, password: str) -> None:
     """Apply what the pillar says to both nodes and the database, and make sure that the cluster can fence with it."""
     lab, bmc = stage.lab, stage.lab.pillar["nodes"][stage.active]["bmc"]
-    for node, states in minions(document(lab.apply())).items():
-        assert not failed(states), f"{node}: {failed(states)}"
+    lab.repair()
     _applied(stage, _ACCOUNTS)
     for node in lab.nodes:
         # Not as an argument, which everybody on the node could read.
@@ -220,7 +207,7 @@ SCENARIOS = (
     Scenario("formula interrupted", interrupt, cases=("M5",)),
     Scenario("power lost right after a run", lose_power_after_a_run, fenced=("passive",), cases=("A2", "M5")),
     Scenario("passwords changed by the pillar", change_secrets, cases=("M7",)),
-    Scenario("orchestration in a failover", orchestrate_in_a_failover, fenced=("active",), budget=FAILOVER, cases=("M1", "M2")),
-    Scenario("node replaced by a blank machine", replace_node, budget=FAILOVER),
-    Scenario("hadb taken off and built again", begin_anew, budget=_ANEW),
+    Scenario("orchestration in a failover", orchestrate_in_a_failover, fenced=("active",), budget=budgets.FAILOVER, cases=("M1", "M2")),
+    Scenario("node replaced by a blank machine", replace_node, budget=budgets.FAILOVER),
+    Scenario("hadb taken off and built again", begin_anew, budget=budgets.FAILOVER),
 )

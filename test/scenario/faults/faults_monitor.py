@@ -15,14 +15,15 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from hadblab import ssh
+from scenario import budgets
 from scenario.at_once import of_each
+from scenario.budgets import Budget
 from scenario.faults import count_arp
 from scenario.faults.faults import CALM, DEVICES, PIDS, strike
 from scenario.faults.faults_network import lose_clients
 from scenario.faults.faults_patience import ridden_out
-from scenario.formula.interrupt import wait_minions
 from scenario.lab import ARRAY_CARD, Lab
-from scenario.scenario import CUT_OFF, FAILOVER, Scenario
+from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage, clean_up
 from scenario.wait import until
 
@@ -147,7 +148,7 @@ def expire_certificate(stage: Stage) -> None:
     lab.ask(stage.active, f"cp -a {_CONFIG} {_CONFIG}.was && printf '{settings}' >>{_CONFIG}")
     try:
         lab.ask(stage.active, restart, timeout=FAILOVER)
-        assert "expired" not in lab.ask(stage.active, verified, check=False).stdout
+        assert "expired" not in lab.ask(stage.active, f"{verified} || true").stdout
         wait_status(stage, stage.active, f"^WARNING: .*{_CERTIFICATE} expires within a day")
         until(
             lambda: "expired" in lab.ask(stage.active, verified, check=False).stdout,
@@ -201,7 +202,7 @@ def without_salt(lab: Lab) -> Iterator[None]:
         yield
     finally:
         of_each(lab.nodes, lambda node: lab.ask(node, back))
-        wait_minions(lab)
+        lab.wait_minions()
 
 
 def lose_clients_without_salt(stage: Stage) -> None:
@@ -267,20 +268,33 @@ def plant_links(stage: Stage) -> None:
 _BY_SAN = {"explained": DEVICES, "cases": ("N5",), "eyes": "san1"}
 SCENARIOS = (
     Scenario("socket file on the passive", plant_socket),
-    Scenario("announcements after a switchover", count_announcements, budget=FAILOVER),
-    Scenario("port dropped by the active", drop_port, budget=FAILOVER),
+    Scenario("announcements after a switchover", count_announcements, budget=budgets.FAILOVER),
+    Scenario("port dropped by the active", drop_port, budget=budgets.FAILOVER),
     Scenario("gateway of both lost", lose_gateway),
-    Scenario("certificate expires", expire_certificate, budget=FAILOVER),
-    Scenario("links in the data directory", plant_links, budget=FAILOVER, explained=("db-server",)),
+    Scenario("certificate expires", expire_certificate, budget=budgets.FAILOVER),
+    Scenario("links in the data directory", plant_links, budget=budgets.FAILOVER, explained=("db-server",)),
     Scenario(
-        "paths of the active lost, its bmc too", lose_paths_without_a_bmc, budget=FAILOVER, explained=DEVICES
+        "paths of the active lost, its bmc too",
+        lose_paths_without_a_bmc,
+        budget=Budget(work=45, fault=_PATHS_AWAY),
+        explained=DEVICES,
     ),
-    Scenario("clients of the active lost after a move", lose_clients_after_a_move, budget=CUT_OFF, **_BY_SAN),
-    Scenario("clients of the active lost without salt", lose_clients_without_salt, budget=CUT_OFF, **_BY_SAN),
+    Scenario(
+        "clients of the active lost after a move",
+        lose_clients_after_a_move,
+        budget=budgets.LOST_CLIENTS,
+        **_BY_SAN,
+    ),
+    Scenario(
+        "clients of the active lost without salt",
+        lose_clients_without_salt,
+        budget=budgets.LOST_CLIENTS,
+        **_BY_SAN,
+    ),
     Scenario(
         "crashes beside a cut-off passive",
         crash_beside_a_cut_off_peer,
-        budget=CUT_OFF,
+        budget=Budget(work=45),
         explained=("db-server", *DEVICES),
         eyes="san1",
     ),

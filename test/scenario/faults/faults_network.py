@@ -6,10 +6,12 @@ import shlex
 import time
 from pathlib import Path
 
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.faults import announce
 from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables
 from scenario.lab import ARRAY_CARD, BEHIND, ROUTER
-from scenario.scenario import CUT_OFF, FAILOVER, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage, clean_up, free_addresses
 from scenario.wait import until
 
@@ -120,7 +122,8 @@ def take_address(stage: Stage) -> None:
     # Whoever asks from now on has a neighbour's entry that the announcement changes; without one, two answers would race.
     lab.ask(stage.passive, f"ping -n -q -c 1 -W 2 {address}")
     lab.ask(lab.array, f"ip address add {address}/32 dev {ARRAY_CARD} && {announcing(ARRAY_CARD, address)}")
-    told = lab.verb("salt-run", "hadb.check", check=False)
+    with stage.own_work():
+        told = lab.verb("salt-run", "hadb.check", check=False)
     said = told.stdout + told.stderr
     assert told.returncode != 0 and f"nobody else at {address}" in said, said
     free_addresses(lab)
@@ -180,12 +183,12 @@ SCENARIOS = (
     Scenario("both cables cut in one direction", cut_one_way, fenced=("passive",), cases=("N3",)),
     Scenario("both cables cut, pings are dropped", cut_where_pings_are_dropped, fenced=("passive",), cases=("N2", "F5")),
     Scenario("packets of a heartbeat cable lost", lose_packets, cases=("N4",), tier="nightly"),
-    Scenario("clients of the active lost", lose_clients, budget=CUT_OFF, explained=DEVICES, cases=("N5",), eyes="san1", tier="nightly"),
-    Scenario("carrier of the active lost", lose_carrier, budget=CUT_OFF, explained=DEVICES, cases=("N5",), eyes="san1"),
-    Scenario("link of the active flaps", flap, budget=FAILOVER, explained=DEVICES, cases=("N5",), eyes="san1"),
-    Scenario("clients of both lost", lose_all_clients, budget=_AWAY + FAILOVER, explained=DEVICES, cases=("N6",), eyes="san1"),
-    Scenario("virtual address taken by a third machine", take_address, budget=2 * FAILOVER, cases=("N7",), tier="nightly"),
+    Scenario("clients of the active lost", lose_clients, budget=budgets.LOST_CLIENTS, explained=DEVICES, cases=("N5",), eyes="san1", tier="nightly"),
+    Scenario("carrier of the active lost", lose_carrier, budget=budgets.LOST_CLIENTS, explained=DEVICES, cases=("N5",), eyes="san1"),
+    Scenario("link of the active flaps", flap, budget=budgets.LOST_CLIENTS + Budget(work=45), explained=DEVICES, cases=("N5",), eyes="san1"),
+    Scenario("clients of both lost", lose_all_clients, budget=Budget(fault=_AWAY) + budgets.FAILOVER, explained=DEVICES, cases=("N6",), eyes="san1"),
+    Scenario("virtual address taken by a third machine", take_address, budget=budgets.FAILOVER, cases=("N7",), tier="nightly"),
     Scenario("packets of the last heartbeat cable lost", lose_packets_of_the_last_cable, cases=("N4",)),
     Scenario("long packets of a heartbeat cable lost", lose_long_packets, cases=("N8",), not_with=("hadb:heartbeat",)),
-    Scenario("announcement of the address lost", lose_announcement, budget=FAILOVER, cases=("N10",)),
+    Scenario("announcement of the address lost", lose_announcement, budget=budgets.FAILOVER, cases=("N10",)),
 )  # fmt: skip

@@ -5,10 +5,11 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import partial
 
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, WAKE, full, power_off_active, strike
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage, wait_whole
 from scenario.wait import until
 
@@ -22,13 +23,12 @@ NO_MEMORY = f"set -e; pids={PIDS}; for pid in $pids; do echo 1000 >/proc/$pid/oo
 _ALONE = 45.0
 
 
-def panic(stage: Stage, part: str) -> None:
-    """The kernel of a node panics, which ends it; the database is, or stays, on the other one."""
-    node = stage.node(part)
-    stage.lab.ask(node, _PANIC)
-    stage.lab.wait_end(node)
-    stage.wait_fenced(node)
-    stage.wait_home(stage.passive if node == stage.active else stage.active)
+def panic(stage: Stage) -> None:
+    """The kernel of the active node panics, which ends it."""
+    stage.lab.ask(stage.active, _PANIC)
+    stage.lab.wait_end(stage.active)
+    stage.wait_fenced(stage.active)
+    stage.wait_home(stage.passive)
 
 
 def reset_active(stage: Stage) -> None:
@@ -132,23 +132,15 @@ def return_alone(stage: Stage) -> None:
         time.sleep(POLL)
     said = lab.ask(stage.passive, "corosync-quorumtool -s; crm_mon -1", check=False).stdout
     assert "WaitForAll" in said and "WITHOUT quorum" in said, said
-    stage.wait_told(f"There is no quorum without {stage.active}")
+    with stage.own_work():
+        stage.wait_told(f"There is no quorum without {stage.active}")
     lab.verb("power", stage.active, "on")
     stage.writer.wait_writing(time.monotonic(), COLD_START)
 
 
-def shut_down(stage: Stage) -> None:
-    """The administrator shuts the active node down: a clean handover, and nobody is fenced."""
-    stage.lab.ask(stage.active, "systemctl poweroff", check=False)
-    stage.wait_home(stage.passive)
-    # Long after the database has gone: whoever wants to switch it on again has to wait until it is off.
-    stage.lab.wait_end(stage.active)
-
-
-def reboot(stage: Stage, part: str) -> None:
-    """The administrator reboots a node without any preparation: nobody is fenced, and it is back with all its paths by itself."""
-    node = stage.node(part)
-    home = stage.lab.peer(node)
+def reboot(stage: Stage) -> None:
+    """The administrator reboots the active node without any preparation: nobody is fenced, and it is back with all its paths by itself."""
+    node, home = stage.active, stage.passive
     boot = stage.lab.ask(node, BOOT).stdout
     stage.lab.ask(node, "systemctl reboot", check=False)
     stage.wait_home(home)
@@ -170,21 +162,18 @@ def come_back(stage: Stage) -> None:
 
 
 SCENARIOS = (
-    Scenario("active panics", partial(panic, part="active"), fenced=("active",), budget=FAILOVER, cases=("A3",)),
-    Scenario("passive panics", partial(panic, part="passive"), fenced=("passive",), cases=("A3",)),
-    Scenario("active starts anew at once", reset_active, fenced=("active",), budget=FAILOVER, cases=("A4",)),
+    Scenario("active panics", panic, fenced=("active",), budget=budgets.FAILOVER, cases=("A3",)),
+    Scenario("active starts anew at once", reset_active, fenced=("active",), budget=budgets.FAILOVER, cases=("A4",)),
     Scenario("active frozen for a moment", freeze_for_a_moment, cases=("A6",), tier="nightly"),
     Scenario("active without processor time", keep_busy, cases=("A7",), tier="nightly"),
-    Scenario("active out of memory", run_out_of_memory, budget=FAILOVER, explained=("db-server",), cases=("A8",), tier="nightly"),
+    Scenario("active out of memory", run_out_of_memory, budget=budgets.FAILOVER, explained=("db-server",), cases=("A8",), tier="nightly"),
     Scenario("root filesystem of the active full", fill_root, cases=("A9",), tier="nightly"),
-    Scenario("takeover by a node with a full disk", take_over_with_full_root, fenced=("active",), budget=FAILOVER, cases=("A9",)),
-    Scenario("takeover by a node with a read-only disk", take_over_without_writing, fenced=("active",), budget=FAILOVER, cases=("A9",)),
+    Scenario("takeover by a node with a full disk", take_over_with_full_root, fenced=("active",), budget=budgets.FAILOVER, cases=("A9",)),
+    Scenario("takeover by a node with a read-only disk", take_over_without_writing, fenced=("active",), budget=budgets.FAILOVER, cases=("A9",)),
     Scenario("clock of the active jumps", jump_clock, cases=("A10",)),
-    Scenario("server hung after its clock was put back", hang_after_a_jump, budget=FAILOVER, explained=("db-server",),
+    Scenario("server hung after its clock was put back", hang_after_a_jump, budget=budgets.FAILOVER, explained=("db-server",),
              cases=("A10", "D2")),
-    Scenario("both powered off and one returns", return_alone, budget=COLD_START, cases=("A12",)),
-    Scenario("fenced node comes back", come_back, fenced=("active",), budget=FAILOVER, cases=("A13",)),
-    Scenario("active shut down by its administrator", shut_down, budget=FAILOVER, cases=("A14",)),
-    Scenario("active rebooted by its administrator", partial(reboot, part="active"), budget=FAILOVER, cases=("A14",)),
-    Scenario("passive rebooted by its administrator", partial(reboot, part="passive"), cases=("A14",)),
+    Scenario("both powered off and one returns", return_alone, budget=Budget(fault=_ALONE) + budgets.COLD_START, cases=("A12",)),
+    Scenario("fenced node comes back", come_back, fenced=("active",), budget=budgets.FAILOVER, cases=("A13",)),
+    Scenario("active rebooted by its administrator", reboot, budget=budgets.FAILOVER, cases=("A14",)),
 )

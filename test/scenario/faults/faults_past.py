@@ -5,12 +5,12 @@ from __future__ import annotations
 import time
 
 from hadblab import ssh
-from scenario import debian
+from scenario import budgets, debian
 from scenario.at_once import of_each
 from scenario.faults.faults_database import hang_server
 from scenario.formula import pillars
 from scenario.lab import Lab
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage
 
 SERIALS = {"db1": "2".ljust(32, "0"), "db2": "4".ljust(32, "0")}
@@ -106,6 +106,6 @@ def reboot_both(stage: Stage) -> None:
 
 
 SCENARIOS = (
-    Scenario("both rebooted together", reboot_both, budget=COLD_START),
-    Scenario("server hung", hang_server, budget=FAILOVER, explained=("db-server",)),
+    Scenario("both rebooted together", reboot_both, budget=budgets.COLD_START),
+    Scenario("server hung", hang_server, budget=budgets.FAILOVER, explained=("db-server",)),
 )

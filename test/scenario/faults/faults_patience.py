@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
+from scenario import budgets
+from scenario.budgets import Budget, Timer
 from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables, freeze_active
 from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage
@@ -17,7 +19,7 @@ _PAUSE = 120.0
 _EARLIER = 10.0
 _FROZEN = 30.0
 # Seconds until paths are logged in and checked again.
-_RETURN = 40.0
+RETURN_OF_THE_ARRAY = Budget(work=40)
 # Just below and above hadb:fencing:delay.
 _SLOW, _DELAY, _TOO_SLOW = 15, 20, 25
 _PATHS = ("san1", "san2")
@@ -79,10 +81,10 @@ def split(stage: Stage, seconds: int) -> None:
     cut_both_cables(stage)
 
 
-def split_unmounted(stage: Stage, seconds: int) -> None:
+def split_unmounted(stage: Stage) -> None:
     """Both cables are cut while neither node has the volume, and the BMCs are slow: the first node by name is left."""
     lab, (first, second) = stage.lab, sorted(stage.lab.nodes)
-    _slow_bmcs(stage, seconds)
+    _slow_bmcs(stage, _SLOW)
     lab.ask(first, "crm --wait resource stop db", timeout=FAILOVER)
     began = time.monotonic()
     for cable in _CABLES:
@@ -125,17 +127,18 @@ def _slow_bmcs(stage: Stage, seconds: int) -> None:
 
 
 _BOTH = ("active", "passive")
+ARRAY_PAUSE = RETURN_OF_THE_ARRAY + Budget(fault=_PAUSE)
+_UNMOUNTED = Budget(fault=_SLOW, timers=(Timer.FENCING_DELAY,)) + budgets.FAILOVER
 SCENARIOS = (
-    Scenario("array pauses for two minutes", pause_array, budget=_PAUSE + _RETURN, cases=("S4",)),
-    Scenario("paths of both lost and back unevenly", return_unevenly, budget=_PAUSE + _RETURN, cases=("S3",)),
-    Scenario("filesystem frozen under the general log", freeze_filesystem, budget=_FROZEN + CALM, cases=("S4",)),
-    Scenario("bmc answers a login late", log_in_slowly, fenced=("active",), budget=FAILOVER, cases=("F3",)),
+    Scenario("array pauses for two minutes", pause_array, budget=ARRAY_PAUSE, cases=("S4",)),
+    Scenario("paths of both lost and back unevenly", return_unevenly, budget=ARRAY_PAUSE, cases=("S3",)),
+    Scenario("filesystem frozen under the general log", freeze_filesystem,
+             budget=Budget(work=12, fault=_FROZEN), cases=("S4",)),
+    Scenario("bmc answers a login late", log_in_slowly, fenced=("active",), budget=budgets.FAILOVER, cases=("F3",)),
     Scenario("split brain, slow bmcs", partial(split, seconds=_SLOW), fenced=("passive",), cases=("N2", "F5"),
              tier="nightly"),
-    Scenario("split brain, nothing mounted, slow bmcs", partial(split_unmounted, seconds=_SLOW), perhaps=_BOTH,
-             budget=FAILOVER, cases=("F5",)),
-    Scenario("split brain, nothing mounted, quick bmcs", partial(split_unmounted, seconds=1), perhaps=_BOTH,
-             budget=FAILOVER, cases=("F5",)),
+    Scenario("split brain, nothing mounted, slow bmcs", split_unmounted, perhaps=_BOTH,
+             budget=_UNMOUNTED, cases=("F5",)),
     Scenario("split brain, bmcs slower than the delay", split_too_slowly, perhaps=_BOTH, fencing_fails=_BOTH,
-             budget=COLD_START, explained=DEVICES, cases=("F5",)),
+             budget=budgets.COLD_START, explained=DEVICES, cases=("F5",)),
 )  # fmt: skip

@@ -9,9 +9,10 @@ import time
 import pymysql
 
 from hadblab import power
+from scenario import budgets
 from scenario.client import network
 from scenario.faults.faults import POLL, SEEN_SECONDS, kill_server, switch_over
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
@@ -85,9 +86,11 @@ SCENARIOS = (
         "power cut under young connections",
         cut_under_young,
         fenced=("active",),
-        budget=FAILOVER,
+        budget=budgets.FAILOVER,
         tier="nightly",
     ),
-    Scenario("target lost while clients wait at it", lose_target, fenced=("passive",), budget=COLD_START),
-    Scenario("holder of the port killed", kill_holder, budget=FAILOVER, explained=("db-server",)),
+    Scenario(
+        "target lost while clients wait at it", lose_target, fenced=("passive",), budget=budgets.COLD_START
+    ),
+    Scenario("holder of the port killed", kill_holder, budget=budgets.FAILOVER, explained=("db-server",)),
 )

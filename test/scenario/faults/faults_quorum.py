@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import time
 
+from scenario import budgets
 from scenario.faults.faults import CALM, cut_both_cables
 from scenario.formula import pillars
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage
 
 WITNESS, ADDRESS = "witness", "10.20.0.30"
@@ -43,7 +44,7 @@ def return_alone(stage: Stage) -> None:
     stage.wait_fenced(stage.active)
 
 
-def kill_corosync(stage: Stage) -> None:
+def kill_corosync_for_good(stage: Stage) -> None:
     """kill -9 of Corosync on the active node: no restart of corosync-qdevice brings it back."""
     stage.lab.ask(stage.active, "kill -9 $(pidof corosync)")
     # Ten times systemd's RestartSec, and long before the node loses its power.
@@ -69,7 +70,14 @@ def remove_and_add(stage: Stage) -> None:
 SCENARIOS = (
     Scenario("quorum device, split", split, fenced=("passive",)),
     Scenario("quorum device lost", lose_device),
-    Scenario("quorum device, one node alone", return_alone, fenced=("active",), budget=COLD_START + FAILOVER),
-    Scenario("quorum device, corosync killed", kill_corosync, fenced=("active",), budget=FAILOVER),
+    Scenario(
+        "quorum device, one node alone",
+        return_alone,
+        fenced=("active",),
+        budget=budgets.COLD_START + budgets.FAILOVER,
+    ),
+    Scenario(
+        "quorum device, corosync killed", kill_corosync_for_good, fenced=("active",), budget=budgets.FAILOVER
+    ),
     Scenario("quorum device removed and added", remove_and_add),
 )

@@ -10,6 +10,8 @@ from functools import partial
 import pymysql
 
 from hadblab import effects
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.client import network
 from scenario.faults.faults import DEVICES, POLL
 from scenario.faults.faults_monitor import wait_ok
@@ -76,14 +78,14 @@ def move_unheard(stage: Stage) -> None:
         )
 
 
-_POWER_CUT = {"fenced": ("active",), "budget": FAILOVER}
+_POWER_CUT = {"fenced": ("active",), "budget": budgets.FAILOVER}
 SCENARIOS = (
     Scenario("power cut behind a firewall", partial(cut_under_waiting, masquerades=False), **_POWER_CUT),
     Scenario("power cut behind nat", partial(cut_under_waiting, masquerades=True), **_POWER_CUT),
     Scenario(
         "move while the client network is down",
         move_unheard,
-        budget=_NETWORK_AWAY + FAILOVER,
+        budget=Budget(fault=_NETWORK_AWAY) + budgets.FAILOVER,
         explained=DEVICES,
         eyes="san1",
     ),

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import time
-from functools import partial
 
 from documents import load
 from hadblab import ssh
-from scenario import debian
+from scenario import budgets, debian
 from scenario.at_once import of_each
 from scenario.faults import booted, faults
 from scenario.faults.faults_monitor import wait_ok
@@ -89,9 +88,9 @@ def lose_array_of_passive(stage: Stage) -> None:
 
 
 SCENARIOS = (
-    Scenario("one path of the root lost", faults.cut_one_path, budget=30.0),
-    Scenario("all paths of the active root lost", lose_array_of_active, fenced=("active",), budget=FAILOVER,
-             explained=("db-lvm", "db-fs", "db-server")),
+    Scenario("one path of the root lost", faults.cut_one_path, budget=budgets.LOST_PATH),
+    Scenario("all paths of the active root lost", lose_array_of_active, fenced=("active",),
+             budget=budgets.LOST_LUNS + budgets.FAILOVER, explained=("db-lvm", "db-fs", "db-server")),
     Scenario("all paths of the passive root lost", lose_array_of_passive, perhaps=("passive",)),
-    Scenario("reboot of the active", partial(reboot, part="active"), budget=FAILOVER),
+    Scenario("reboot of the active", reboot, budget=budgets.FAILOVER),
 )  # fmt: skip

@@ -9,9 +9,11 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 
-from scenario.faults.faults import CALM, DEVICES, LOST_PATH, POLL, SEEN_SECONDS
+from scenario import budgets
+from scenario.budgets import Budget, Timer
+from scenario.faults.faults import CALM, DEVICES, POLL, SEEN_SECONDS
 from scenario.faults.faults_fencing import lose_both
-from scenario.faults.faults_patience import pause_array
+from scenario.faults.faults_patience import RETURN_OF_THE_ARRAY, pause_array
 from scenario.formula import pillars
 from scenario.lab import CHECKOUT
 from scenario.scenario import FAILOVER, Scenario
@@ -21,8 +23,6 @@ from scenario.wait import until
 KEY = "hadb:fencing:sbd"
 SPARE = "360014052000000000000000000000000"
 WITH_SBD = {KEY: {"wwid": SPARE, "watchdog": "softdog"}}
-# Seconds without service when node and BMC lose their power, with open-iscsi's own timers.
-STOCK_OUTAGE = 65.0
 _SLOW_BMC = "14"
 _PATH_LOST = 25.0
 _FOUND_WITHIN = 120.0
@@ -45,7 +45,7 @@ def deploy(stage: Stage, more: pillars.More) -> None:
     again = lab.runner("deploy")
     assert (again["result"], again["changed"]) == ("ok", []), again
     assert stage.server(stage.active) == server
-    assert [bool(stage.pid(node, "sbd")) for node in lab.nodes] == [KEY in more] * 2
+    assert [stage.runs(node, "sbd") for node in lab.nodes] == [KEY in more] * 2
 
 
 def write_new_header(stage: Stage, more: pillars.More) -> tuple[int, ...]:
@@ -138,14 +138,13 @@ def poison_without_sbd(stage: Stage) -> None:
         lab.ask(target, "systemctl kill --kill-who=main sbd")
         try:
             stage.wait_told(f"sbd does not run on {target}")
-            until(lambda: not stage.pid(target, "sbd"), SEEN_SECONDS, "sbd still runs", POLL)
+            until(lambda: not stage.runs(target, "sbd"), SEEN_SECONDS, "sbd still runs", POLL)
             fenced = lab.ask(stage.passive, fence, check=False, timeout=2 * FAILOVER)
             assert fenced.returncode == 1, "fencing has succeeded although the target serves"
             assert f"{target} is not fenced" in fenced.stderr, fenced.stderr
             until(lambda: mailbox() == "clear", SEEN_SECONDS, "the pill is not taken back", POLL)
         finally:
-            repaired = lab.apply()
-        assert repaired.returncode == 0
+            lab.repair()
         stage.wait_told("OK: ")
 
 
@@ -169,20 +168,24 @@ def _write_protected(stage: Stage) -> Iterator[None]:
 
 
 _ACTIVE, _PASSIVE = ("active",), ("passive",)
-PLUG_PULLED = Scenario("sbd, plug pulled", lose_both, fenced=_ACTIVE, fencing_fails=_ACTIVE, budget=STOCK_OUTAGE,
+_BY_THE_PILL = Budget(work=17, timers=(Timer.POISON_PILL,), starts=1)
+PLUG_PULLED = Scenario("sbd, plug pulled", lose_both, fenced=_ACTIVE, fencing_fails=_ACTIVE, budget=_BY_THE_PILL,
                        explained=DEVICES, cases=("F7",))  # fmt: skip
 # `refused`: no BMC has cut the power of the node that is fenced.
 SPLIT = Scenario("sbd, split without bmcs", split_without_bmcs, fenced=_PASSIVE, refused=_PASSIVE,
                  fencing_fails=_PASSIVE, explained=DEVICES, cases=("F5",))  # fmt: skip
 PASSIVE_ISOLATED = Scenario("sbd, passive loses all ethernet", isolate_passive, fenced=_PASSIVE,
                             explained=DEVICES, eyes="san1", cases=("F5",))  # fmt: skip
-ACTIVE_ISOLATED = Scenario("sbd, active loses all ethernet", isolate_active, fenced=_ACTIVE, budget=FAILOVER,
+ACTIVE_ISOLATED = Scenario("sbd, active loses all ethernet", isolate_active, fenced=_ACTIVE, budget=budgets.FAILOVER,
                            explained=DEVICES, eyes="san1", cases=("F5",))  # fmt: skip
-PATH_LOST_ALONE = Scenario("sbd, last node loses a path", lose_a_path_alone, budget=LOST_PATH, cases=("S6",))
+PATH_LOST_ALONE = Scenario(
+    "sbd, last node loses a path", lose_a_path_alone, budget=budgets.LOST_PATH, cases=("S6",)
+)
 PROTECTED = Scenario("sbd, lun write-protected", protect_lun, fencing_fails=_PASSIVE, explained=DEVICES)
 UNREAD_PILL = Scenario("sbd, nobody reads the pill", poison_without_sbd)
 # For the site with everything on.
 SCENARIOS = (
-    Scenario("sbd and quorum device, array pauses", partial(pause_array, seconds=25.0), budget=65.0, cases=("S4",)),
+    Scenario("sbd and quorum device, array pauses", partial(pause_array, seconds=25.0),
+             budget=RETURN_OF_THE_ARRAY + Budget(fault=25), cases=("S4",)),
     *(replace(one, name=one.name.replace("sbd", "sbd and quorum device")) for one in (SPLIT, PLUG_PULLED)),
 )  # fmt: skip

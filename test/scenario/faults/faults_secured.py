@@ -5,11 +5,12 @@ from __future__ import annotations
 import certificates
 
 from hadblab import ssh
+from scenario import budgets
 from scenario.faults.faults import power_off_active
 from scenario.formula import pillars
 from scenario.functions.function_call import SPARE
 from scenario.lab import ORCHESTRATION_SECONDS, Lab
-from scenario.scenario import FAILOVER, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage
 
 KEY = "hadb:database:tls"
@@ -58,12 +59,12 @@ def _shows(lab: Lab, server: certificates.Issued, ca: certificates.Issued = _CA)
 
 
 SCENARIOS = (
-    Scenario("certificate renewed", renew, fenced=("active",), budget=FAILOVER),
+    Scenario("certificate renewed", renew, fenced=("active",), budget=budgets.FAILOVER),
     Scenario(
         "xfs grown and shut down",
         grow_and_shut_down,
         perhaps=("active",),
-        budget=FAILOVER,
+        budget=budgets.FAILOVER,
         explained=("db-fs", "db-server"),
     ),
 )

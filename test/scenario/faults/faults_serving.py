@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.client.loader import loaded
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS
 from scenario.faults.faults_patience import ridden_out
@@ -142,10 +144,11 @@ def _pages(stage: Stage, node: str) -> int:
 SCENARIOS = (
     Scenario("concurrent updates of one row", update_concurrently),
     Scenario("index larger than tmp", sort_on_disk),
-    Scenario("commits stand still", block_commits, budget=_LOCKED),
-    Scenario("server overloaded", overload, budget=FAILOVER),
-    Scenario("crash loop without a peer", crash_without_a_peer, budget=FAILOVER, explained=("db-server",),
+    Scenario("commits stand still", block_commits, budget=Budget(fault=_LOCKED)),
+    Scenario("server overloaded", overload, budget=budgets.FAILOVER),
+    Scenario("crash loop without a peer", crash_without_a_peer, budget=budgets.FAILOVER, explained=("db-server",),
              cases=("D4",)),
-    Scenario("long transaction at a switchover", switch_over_a_long_transaction, fenced=("passive",), budget=FAILOVER),
-    Scenario("hot pages after a power cut", start_warm, fenced=("active",), budget=FAILOVER, cases=("A1",)),
+    Scenario("long transaction at a switchover", switch_over_a_long_transaction, fenced=("passive",),
+             budget=budgets.FAILOVER),
+    Scenario("hot pages after a power cut", start_warm, fenced=("active",), budget=budgets.FAILOVER, cases=("A1",)),
 )  # fmt: skip

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from scenario import budgets
 from scenario.formula.pillars import saying
 from scenario.formula.salt_result import failed
-from scenario.scenario import FAILOVER, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage
 
 _FILE = "/etc/hadb/my.cnf"
@@ -25,4 +26,4 @@ def misspell_a_setting(stage: Stage) -> None:
     lab.ask(stage.active, f"crm node online {stage.active}")
 
 
-SCENARIOS = (Scenario("server setting misspelt in the pillar", misspell_a_setting, budget=FAILOVER),)
+SCENARIOS = (Scenario("server setting misspelt in the pillar", misspell_a_setting, budget=budgets.FAILOVER),)

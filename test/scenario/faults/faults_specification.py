@@ -8,14 +8,14 @@ from pathlib import Path
 
 import mysql8
 
-from scenario import debian, results
+from scenario import budgets, debian, results
 from scenario.at_once import of_each
 from scenario.cloud import events, plane
 from scenario.cloud.settings import DEFAULT, PATIENT
 from scenario.faults import booted, faults, faults_ubuntu, specified_servers
 from scenario.faults.faults_node import reboot
 from scenario.lab import Lab
-from scenario.scenario import FAILOVER, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
@@ -133,9 +133,9 @@ def _offer_empty(lab: Lab, version: str, *names: str) -> None:
 
 
 SCENARIOS = (
-    Scenario("planned switchover", faults.switch_over_unrefused, budget=FAILOVER),
+    Scenario("planned switchover", faults.switch_over_unrefused, budget=budgets.FAILOVER),
     Scenario("each cable of the lacp bond cut", lose_each_cable),
     Scenario("logs rotated", rotate_logs),
     Scenario("unattended upgrades", upgrade_unattended),
-    Scenario("reboot of the active", partial(reboot, part="active"), budget=FAILOVER),
+    Scenario("reboot of the active", reboot, budget=budgets.FAILOVER),
 )

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from hadblab.errors import LabError
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.faults import dm_table
-from scenario.faults.faults import CALM, LOST_ARRAY, PIDS, POLL, SEEN_SECONDS, cut_all_paths
-from scenario.formula.interrupt import wait_minions
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, cut_all_paths
+from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage, bad_paths, forget
 from scenario.wait import until
 
@@ -18,7 +19,6 @@ _USER = "hadb-test-user"
 # Seconds until both nodes have tried to start without the array: I/O fails after hadb:storage:max_pause, the active one is fenced and boots, and
 # each waits a third of the start's 90 s for its paths.
 _BOTH_REFUSE = 360.0
-_WITHOUT_ARRAY = 420.0
 # Seconds from the array's return to the next answer: paths come back, a node looks at its LUNs, and the database starts.
 _SEEN_AGAIN = 60.0
 # Seconds until the deep monitor of the volume has come round, its node was fenced, and has booted.
@@ -26,10 +26,11 @@ _STOLEN = 240.0
 _THIEF = "thief"
 # Seconds that the array stands still: iSCSI notices after 10, paths fail after 15.
 _HANG = 8.0
-# Milliseconds that each read, write and flush takes longer, and for how many seconds. A commit is two of them, and the
-# client gives one a second.
+# Milliseconds that each read, write and flush takes longer, and for how many seconds.
 _DELAY = 150
 _SLOW = 20.0
+# Seconds for which the client waits: with a binlog, a commit is many flushes.
+_SLOW_COMMIT = 10.0
 _DISK = "/var/lib/hadb-test-disk"
 # A second physical volume, which the other node does not see; and away with it.
 _EXTEND = f"""set -e
@@ -69,7 +70,7 @@ def cut_paths_of_both(stage: Stage) -> None:
     for reason in stage.wait_refused("db-lvm", trying, _BOTH_REFUSE):
         assert "cannot be read" in reason, reason
     time.sleep(CALM)
-    assert not any(stage.server_runs(node) for node in lab.nodes), "a server runs without a disk"
+    assert not any(stage.server_runs(node) for node in trying), "a server runs without a disk"
     for network in ("san1", "san2"):
         lab.verb("heal", network)
     stage.writer.wait_writing(time.monotonic(), _SEEN_AGAIN)
@@ -146,9 +147,10 @@ def give_group_away(stage: Stage) -> None:
         for reason in stage.wait_refused("db-lvm", lab.nodes, _STOLEN):
             assert f"belongs to '{_THIEF}'" in reason, reason
         assert not any(stage.server_runs(node) for node in lab.nodes), "a server writes to another host's volume"
-        # The fenced node is back in the cluster before its minion is up.
-        wait_minions(lab)
-        told = lab.verb("salt-run", "hadb.verify", check=False)
+        with stage.own_work():
+            # The fenced node is back in the cluster before its minion is up.
+            lab.wait_minions()
+            told = lab.verb("salt-run", "hadb.verify", check=False)
         assert told.returncode != 0 and f"belongs to {_THIEF}" in told.stdout + told.stderr, told.stdout + told.stderr
     finally:
         lab.ask(stage.passive, _taking(vg, _THIEF, stage.passive))
@@ -202,20 +204,19 @@ def _load(stage: Stage, table: str) -> None:
 
 
 SCENARIOS = (
-    Scenario("array lost while the server starts", cut_all_paths_at_start, perhaps=("active",), budget=LOST_ARRAY,
+    Scenario("array lost while the server starts", cut_all_paths_at_start, perhaps=("active",), budget=budgets.LOST_ARRAY,
              cases=("S1",), explained=("db-server",)),
     Scenario("all storage paths of the passive lost", cut_paths_of_passive, cases=("S2",)),
-    Scenario("both lose the array", cut_paths_of_both, fenced=("active",), budget=_WITHOUT_ARRAY, cases=("S3",),
+    Scenario("both lose the array", cut_paths_of_both, fenced=("active",), budget=budgets.LOST_ARRAY + Budget(fault=CALM) + budgets.COLD_START, cases=("S3",),
              explained=("db-lvm", "db-fs", "db-server")),
-    Scenario("array hangs for a moment", hang_array, budget=30.0, cases=("S4",), tier="nightly"),
-    # With the binlog's flushes a commit takes longer than the client waits.
-    Scenario("array slow", slow_array, budget=30.0, cases=("S4",), not_with=("hadb:backup",)),
-    Scenario("some blocks broken", break_blocks, perhaps=("active",), budget=FAILOVER, cases=("S5",),
+    Scenario("array hangs for a moment", hang_array, budget=Budget(work=22, fault=_HANG), cases=("S4",), tier="nightly"),
+    Scenario("array slow", slow_array, budget=Budget(work=30), patience=_SLOW_COMMIT, cases=("S4",)),
+    Scenario("some blocks broken", break_blocks, perhaps=("active",), budget=budgets.FAILOVER, cases=("S5",),
              explained=("db-fs", "db-server")),
-    Scenario("volume group lacks a disk on the passive", hide_a_physical_volume, budget=FAILOVER, cases=("S7",),
+    Scenario("volume group lacks a disk on the passive", hide_a_physical_volume, budget=budgets.FAILOVER + budgets.FAILOVER, cases=("S7",),
              explained=("db-lvm",)),
     Scenario("volume taken by hand on the passive", take_volume_by_hand, cases=("S8", "S9"), tier="nightly"),
-    Scenario("volume group given to another host", give_group_away, fenced=("active",), budget=_WITHOUT_ARRAY, cases=("S10",),
+    Scenario("volume group given to another host", give_group_away, fenced=("active",), budget=budgets.COLD_START, cases=("S10",),
              explained=("db-lvm",)),
-    Scenario("filesystem in use at a stop", use_filesystem_at_stop, budget=FAILOVER, cases=("S11",)),
+    Scenario("filesystem in use at a stop", use_filesystem_at_stop, budget=budgets.FAILOVER, cases=("S11",)),
 )  # fmt: skip

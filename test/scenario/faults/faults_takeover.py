@@ -10,9 +10,10 @@ import shlex
 import time
 
 from hadblab.errors import LabError
+from scenario import budgets
 from scenario.faults.faults import CALM, PIDS, POLL, RESOURCES, SEEN_SECONDS
 from scenario.lab import ORCHESTRATION_SECONDS
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage, switch_on, wait_whole
 from scenario.verdict.sample import VOLUME
 from scenario.wait import until
@@ -102,15 +103,15 @@ def _lose_power(stage: Stage) -> None:
 
 
 # What the cluster knew of the fencing dies with the only node that knew it: the history cannot be asked for afterwards.
-_OPEN = {"perhaps": ("active",), "budget": COLD_START, "cases": ("C4",)}
+_OPEN = {"perhaps": ("active",), "budget": budgets.COLD_START, "cases": ("C4",)}
 SCENARIOS = (
     Scenario("power lost in a takeover after fencing", lose_power_after_fencing, **_OPEN),
     # With it end the monitors that were under way; for the volume's its node is to be fenced. Before the other one is back
     # nobody can do that, and then nothing wants it any more.
     Scenario("executor killed in a takeover", kill_executor_after_volume, fenced=("active",),
-             perhaps=("passive",), fencing_fails=("passive",), budget=COLD_START, explained=RESOURCES, cases=("C4",)),
+             perhaps=("passive",), fencing_fails=("passive",), budget=budgets.COLD_START, explained=RESOURCES, cases=("C4",)),
     Scenario("power lost in a takeover after the mount", lose_power_after_mount, **_OPEN),
-    Scenario("power lost in a switchover", lose_power_in_a_switchover, fenced=("passive",), budget=FAILOVER, cases=("C4",)),
-    Scenario("server killed at its start in a takeover", kill_server_at_start, fenced=("active",), budget=COLD_START,
+    Scenario("power lost in a switchover", lose_power_in_a_switchover, fenced=("passive",), budget=budgets.FAILOVER, cases=("C4",)),
+    Scenario("server killed at its start in a takeover", kill_server_at_start, fenced=("active",), budget=budgets.COLD_START,
              explained=("db-server",), cases=("C4",)),
 )  # fmt: skip

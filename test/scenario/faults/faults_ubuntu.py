@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import time
-from functools import partial
 
 from hadblab import ssh
-from scenario import debian
+from scenario import budgets, debian
 from scenario.at_once import of_each
+from scenario.budgets import Budget
 from scenario.faults.faults import CALM
 from scenario.faults.faults_node import reboot
 from scenario.lab import BEHIND, ROUTER, Lab
-from scenario.scenario import FAILOVER, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage
 
 _KEYS, _PROFILE = "/etc/mysql/keys/keys", "/etc/apparmor.d/mariadbd"
@@ -132,7 +132,7 @@ def _manage(lab: Lab, script: str) -> None:
 
 SCENARIOS = (
     # The monitor of a VIP looks every 5 s.
-    Scenario("netplan apply", apply_netplan, budget=15.0, explained=("vip-nova", "vip-glance")),
+    Scenario("netplan apply", apply_netplan, budget=Budget(work=15), explained=("vip-nova", "vip-glance")),
     Scenario("another key on the standby", change_key),
-    Scenario("reboot of the active", partial(reboot, part="active"), budget=FAILOVER),
+    Scenario("reboot of the active", reboot, budget=budgets.FAILOVER),
 )

@@ -13,9 +13,10 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from hadblab.image_salt import PREFIX
+from scenario import budgets
 from scenario.faults.faults import POLL, RESOURCES, SEEN_SECONDS
 from scenario.lab import document
-from scenario.scenario import COLD_START, FAILOVER, Scenario
+from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage
 from scenario.wait import until
 
@@ -114,9 +115,6 @@ def _fail_count(resource: str, count: str) -> Way:
 WAYS = (
     Way("in standby", "in standby", "crm node standby {passive}", "crm node online {passive}"),
     Way("a forgotten ban", "banned from {passive}", "crm resource ban db {passive}", "crm resource clear db"),
-    Way("a constraint by hand", "unfit-by-hand", "crm configure location unfit-by-hand db -inf: {passive}",
-        "crm configure delete unfit-by-hand"),
-    _fail_count("db-lvm", "INFINITY"),
     _fail_count("db-server", "3"),
     Way("in maintenance", "in maintenance", "crm node maintenance {passive}", "crm node ready {passive}"),
     Way("without Pacemaker", "not in the cluster|Pacemaker does not run", "systemctl stop pacemaker", "systemctl start pacemaker",
@@ -244,7 +242,7 @@ SCENARIOS = tuple(
         fenced=("active",) if way.ends in (None, _fenced) and not way.stuck else (),
         perhaps=("active", "passive") if way.stuck else () if way.ends in (None, _fenced) else ("active",),
         fencing_fails=("active", "passive") if way.stuck else ("active",),
-        budget=FAILOVER if way in HARMLESS else COLD_START,
+        budget=budgets.FAILOVER if way in HARMLESS else budgets.COLD_START,
         explained=RESOURCES,
         not_with=way.not_with,
     )

@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from functools import partial
 
+from scenario import budgets
+from scenario.budgets import Budget
 from scenario.faults.faults import CALM, DEVICES, POLL, RESOURCES, switch_over
 from scenario.faults.faults_monitor import wait_ok, wait_status
 from scenario.scenario import COLD_START, FAILOVER, Scenario
@@ -187,25 +189,27 @@ def forbid_ptrace(stage: Stage) -> None:
 
 SCENARIOS = (
     *(
-        Scenario(f"unseen, copy of the mount, {move}", partial(copy_the_mount, move=move), budget=45.0)
+        Scenario(
+            f"unseen, copy of the mount, {move}", partial(copy_the_mount, move=move), budget=Budget(work=45)
+        )
         for move in _MOVES
     ),
-    Scenario("unseen, holders of the volume", hold_the_volume, budget=45.0),
-    Scenario("unseen, the redo log is moved away", move_the_redo_log, budget=FAILOVER),
+    Scenario("unseen, holders of the volume", hold_the_volume, budget=Budget(work=45)),
+    Scenario("unseen, the redo log is moved away", move_the_redo_log, budget=budgets.FAILOVER),
     Scenario(
         "unseen, the binlogs are removed",
         remove_the_binlogs,
-        budget=FAILOVER,
+        budget=budgets.FAILOVER,
         pillar={"hadb:database:settings:log_bin": "binlog"},
     ),
-    Scenario("unseen, read-only lun on the passive", protect_the_lun, budget=FAILOVER),
+    Scenario("unseen, read-only lun on the passive", protect_the_lun, budget=budgets.FAILOVER),
     Scenario("unseen, boot before the switch", boot_before_the_switch, explained=DEVICES, eyes="san1"),
     *(
         Scenario(
             f"unseen, all disks lost, {dc} is dc",
             partial(lose_all_disks, dc=dc),
             fenced=("active",),
-            budget=FAILOVER,
+            budget=budgets.LOST_LUNS + budgets.FAILOVER,
             explained=RESOURCES,
         )
         for dc in ("active", "passive")

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from hadblab.image_repo import PLACE
+from scenario import budgets
 from scenario.faults.faults_node import BOOT
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
-from scenario.scenario import FAILOVER, Scenario
+from scenario.scenario import Scenario
 from scenario.stage import Stage
 
 _NAME = "hadb-probe"
@@ -46,4 +47,4 @@ def upgrade_from(lab: Lab, active: str) -> None:
         assert lab.ask(node, BOOT).stdout != boot, f"{node} was not rebooted"
 
 
-SCENARIOS = (Scenario("both nodes upgraded by one command", upgrade_both, budget=FAILOVER),)
+SCENARIOS = (Scenario("both nodes upgraded by one command", upgrade_both, budget=budgets.FAILOVER),)

@@ -12,8 +12,8 @@ import sys
 
 import salt.client
 
-# Seconds until the minion is asked whether it is still at it; a job that it still has is waited for without end.
-_TIMEOUT = 30
+# Seconds until the minion is asked whether it is still at it. A busy one may not answer that, and would be given up.
+_TIMEOUT = 200
 
 
 def main() -> None:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from scenario.formula.bus import Bus
-from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
+from scenario.lab import ORCHESTRATION_SECONDS, Lab
 from scenario.wait import until
 
 _KILL_SECONDS = 20.0
@@ -62,18 +62,6 @@ class Run:
         return self._process.wait(ORCHESTRATION_SECONDS)
 
 
-def wait_minions(lab: Lab) -> None:
-    """Wait until the minions of all database nodes answer the master."""
-    def all_answer() -> bool:
-        ping = lab.verb("salt", "--out=json", "--static", "-t", "5", "*", "test.ping", check=False)
-        try:
-            return set(lab.nodes) <= {name for name, answer in document(ping).items() if answer is True}
-        except AssertionError:
-            return False
-
-    until(all_answer, _BACK_SECONDS, "a minion does not come back", poll=1.0)
-
-
 def interrupt_phases(
     lab: Lab, start: Callable[[], Run], half_built: Callable[[], None] = lambda: None, every: bool = True
 ) -> None:
@@ -122,4 +110,4 @@ def _cut_power_when(lab: Lab, node: str, reached: str) -> None:
 
 def _give_back(lab: Lab, node: str) -> None:
     lab.verb("power", node, "on")
-    wait_minions(lab)
+    lab.wait_minions()

@@ -15,10 +15,7 @@ import yaml
 from hadblab import ssh
 from hadblab.seed_salt import WRITE_PILLAR
 from scenario.lab import Lab
-from scenario.wait import until
 
-# A node of the lab boots in half of it.
-_TOLD_SECONDS = 120.0
 GONE = object()
 """As a value: the key is not in the pillar."""
 
@@ -66,11 +63,5 @@ def saying(lab: Lab, more: More) -> Iterator[None]:
 
 
 def refresh(lab: Lab) -> None:
-    """Let every minion have the master's pillar, as the manual asks before a function is called on one."""
-    # A node that was fenced a moment ago has no minion yet.
-    words = ("salt", "--out=quiet", "*", "saltutil.refresh_pillar", "wait=True")
-    until(
-        lambda: lab.verb(*words, check=False).returncode == 0,
-        _TOLD_SECONDS,
-        "the minions do not get the pillar",
-    )
+    """Let both minions have the master's pillar, as the manual asks before a function is called on one."""
+    lab.job("saltutil.refresh_pillar", "wait=True")

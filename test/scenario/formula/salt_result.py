@@ -6,7 +6,7 @@ from typing import Any
 
 
 def minions(document: Any) -> dict[str, dict[str, Any]]:
-    """Return each minion's states from ``salt --static state.apply``.
+    """Return each minion's states from ``Lab.apply``.
 
     Raises AssertionError when a minion returned something else than states: an error, or nothing.
     """

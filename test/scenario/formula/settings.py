@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from scenario.formula import pillars
-from scenario.formula.salt_result import failed, minions
-from scenario.lab import Lab, document
+from scenario.formula.salt_result import failed
+from scenario.lab import Lab
 from scenario.stage import wait_whole
 
 _CIB = "hadb.cluster.cib"
@@ -33,8 +33,7 @@ def in_force(lab: Lab, more: pillars.More) -> Iterator[None]:
 
 
 def _carry_out(lab: Lab) -> None:
-    for node, states in minions(document(lab.apply())).items():
-        assert not failed(states), f"{node}: {failed(states)}"
+    lab.repair()
     configured = lab.sls(lab.nodes[0], _CIB)
     assert not failed(configured), failed(configured)
     lab.ask(lab.nodes[0], "crm_resource --wait", timeout=_SETTLED_SECONDS)

@@ -136,7 +136,7 @@ class Player:
 
         def seen() -> bool:
             # Alone and by its plain name: that is how the orchestration asks, and what is shown.
-            self._lab.verb("salt", "--out=quiet", node, "hadb.facts", "[system]")
+            self._lab.job("hadb.facts", "[system]", on=[node])
             return "look at" in log.read_text(encoding="utf-8")
 
         try:

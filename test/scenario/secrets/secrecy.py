@@ -68,7 +68,7 @@ def runs(lab: Lab) -> dict[str, str]:
         "hadb.orch test=True": lab.orchestrate("test=True"), "hadb.orch": lab.orchestrate(),
         "state.apply hadb test=True": lab.apply("test=True"), "state.apply hadb": lab.apply(),
     }  # fmt: skip
-    done |= {name: lab.verb("salt", "--out=json", "--static", "*", *words, check=False) for name, words in _ASKED.items()}
+    done |= {name: lab.job(*words) for name, words in _ASKED.items()}
     done |= {name: lab.verb("salt-run", "--out=json", name, check=False) for name in ("hadb.check", "hadb.status", "hadb.verify")}
     failed = {name: one.stdout[-1000:] + one.stderr[-1000:] for name, one in done.items() if one.returncode}
     assert not failed, failed
@@ -110,7 +110,7 @@ def examine_texts(texts: Mapping[str, str], events: Path, wanted: list[Canary], 
 
 def echo(lab: Lab, control: str) -> None:
     """Send the planted canary over the event bus and into the job cache."""
-    lab.verb("salt", "*", "test.echo", control)
+    lab.job("test.echo", control)
 
 
 def note(stage: str, watch: Watch, read: Mapping[str, Any], found: list[str]) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import combinations
 from typing import Any, NamedTuple
 
-from scenario.client.client_log import ClientLog
+from scenario.client.client_log import ClientLog, Gap
 from scenario.verdict import events
 from scenario.verdict.events import Power
 from scenario.verdict.holds import gaps, holds, may_be_shared, shared
@@ -179,12 +179,12 @@ def no_unexplained_failure(failures: Sequence[Failure], explained: Collection[st
     ]  # fmt: skip
 
 
-def outage_within(log: ClientLog, end: float, budget: float) -> list[str]:
-    """I6: the client was never without an answer for longer than the budget, in seconds."""
+def outage_within(log: ClientLog, end: float, budget: float, own_times: Sequence[Gap] = ()) -> list[str]:
+    """I6: the client was never without an answer for longer than the budget, apart from the test's own work."""
     if not log.acked:
         return ["I6: the client never got an answer"]
-    gap = log.longest_gap(end)
-    return [f"I6: no answer for {gap.seconds:.1f} s{OVER_BUDGET}{budget:g} s"] if gap.seconds > budget else []
+    seconds = max(gap.seconds_outside(own_times) for gap in log.gaps(end))
+    return [f"I6: no answer for {seconds:.1f} s{OVER_BUDGET}{budget:g} s"] if seconds > budget else []
 
 
 def no_client_hangs(attempts: Iterable[Mapping[str, Any]], workers: int, since: float) -> list[str]:

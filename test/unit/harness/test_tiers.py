@@ -10,10 +10,12 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
+from scenario.gate.shards import FROM_SNAPSHOT, SHARDS
+
 from documents import ROOT
 
-# `make sites` is no part of `make faults`; the others include `make check` and `make test`.
-TARGETS = ("test-all", "faults", "sites")
+# test-all includes `make check` and `make test`. The next four are what `make faults` runs in shards.
+TARGETS = ("test-all", "faults-played", "upgrade", "orchestration", "tool-everywhere", "sites")
 EVERY_TEST = ""
 
 
@@ -69,6 +71,32 @@ def never_run(checkout: Path, targets: tuple[str, ...]) -> list[str]:
 
 def test_a_target_runs_every_test():
     assert never_run(ROOT, TARGETS) == [], "give each a marker of pyproject.toml; see docs/development.md"
+
+
+def _is_named(test: str, names: tuple[str, ...]) -> bool:
+    return any(test == name or test.startswith((f"{name}/", f"{name}::", f"{name}[")) for name in names)
+
+
+def test_a_shard_runs_every_test_of_the_lab_and_names_none_that_is_gone():
+    tests = collected(ROOT, "test/scenario", "-m", "not sites")
+    in_no_shard = {
+        test
+        for test in tests
+        if not any(_is_named(test, one.tests) and not _is_named(test, one.without) for one in SHARDS)
+    }
+    assert in_no_shard == set(), "add them to test/scenario/gate/shards.py"
+    # Another site has scenarios of its own.
+    named = (name for one in SHARDS if "SITE" not in one.environment for name in (*one.tests, *one.without))
+    of_the_lab = [name for name in named if name.startswith("test/scenario")]
+    assert [name for name in of_the_lab if not any(_is_named(test, (name,)) for test in tests)] == []
+
+
+def test_a_shard_from_a_snapshot_has_no_test_for_blank_nodes():
+    for shard in (one for one in SHARDS if FROM_SNAPSHOT in one.environment):
+        for file in {name.partition("::")[0] for name in shard.tests}:
+            assert "blank: Lab)" not in (text := (ROOT / file).read_text()) and "needs_blank" not in text, (
+                file
+            )
 
 
 def test_a_test_without_a_target_is_found(tmp_path):

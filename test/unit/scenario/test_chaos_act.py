@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from scenario import stage
+from scenario.budgets import FAILOVER
 from scenario.chaos import chaos_work
 from scenario.chaos.chaos_act import scenario_of
 from scenario.chaos.chaos_faults import FAULTS
@@ -41,11 +42,19 @@ class Lab:
 
     def verb(self, *words: str, **_how: object) -> SimpleNamespace:
         self.done.append(" ".join(words))
-        if "saltutil.sync_all" in words:
-            self.modules = os.environ.get("HADB_LAB_FORMULA", "today")
-        else:
-            self._change(words)
+        self._change(words)
+        return SimpleNamespace(stdout="")
+
+    def job(self, function: str, *_words: str, **_how: object) -> SimpleNamespace:
+        if function == "state.apply":
+            return self.apply()
+        self.modules = os.environ.get("HADB_LAB_FORMULA", "today")
         return SimpleNamespace(stdout=json.dumps({node: {} for node in self.nodes}))
+
+    publish = job
+
+    def repair(self) -> None:
+        self.apply()
 
     def _change(self, words: tuple[str, ...]) -> None:
         if "hadb.maintain" in words:
@@ -170,8 +179,16 @@ def test_verb_that_ends_in_a_traceback_is_a_fault(tmp_path: Path) -> None:
 
 def test_rollback_that_the_nodes_refuse_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     found = Stage()
-    monkeypatch.setattr(chaos_work, "_sync_modules", lambda _stage: set(found.lab.nodes))
+    monkeypatch.setattr(chaos_work, "_sync_modules", lambda _stage: list(found.lab.nodes))
     with pytest.raises(AssertionError, match="did not get the release"), BY_NAME["formula upgraded"].harm(found, ""):
+        pass
+
+
+@pytest.mark.parametrize("printed", [{}, {"db1": "Minion did not return. [No response]"}])
+def test_rollback_that_no_node_answers_is_a_fault(printed: dict[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
+    found = Stage()
+    monkeypatch.setattr(found.lab, "publish", lambda *_, **__: SimpleNamespace(stdout=json.dumps(printed)))
+    with pytest.raises(AssertionError, match="no node has answered"), BY_NAME["formula upgraded"].harm(found, ""):
         pass
 
 
@@ -186,7 +203,7 @@ def test_preference_that_a_switchover_leaves_is_a_fault(tmp_path: Path, monkeypa
 def test_step_becomes_a_scenario_of_its_name_with_everything_that_is_expected() -> None:
     pair = Pair(BY_NAME["active powered off"], BY_NAME["active frozen"], Moment(BACK, "active"))
     found = scenario_of(Step(8, "then", pair))
-    assert (found.name, found.fenced, found.perhaps, found.budget) == ("step-008", ("active",), ("active",), 180.0)
+    assert (found.name, found.fenced, found.perhaps, found.budget) == ("step-008", ("active",), ("active",), FAILOVER + FAILOVER)
     assert found.words == pair.text
     assert found.cases == ("A1", "S12")
     alone = scenario_of(Step(9, "alone", SCENARIOS[0]))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import combinations
 
 import pytest
+from scenario.budgets import COLD_START, FAILOVER
 from scenario.chaos.chaos_faults import FAULTS
 from scenario.chaos.chaos_rules import (
     ACTIVE,
@@ -23,7 +24,6 @@ from scenario.chaos.chaos_rules import (
     moments,
     together,
 )
-from scenario.scenario import COLD_START, FAILOVER
 from scenario.verdict import invariants
 from scenario.verdict.events import Power
 from scenario.verdict.sample import MOUNT, SERVER
@@ -102,15 +102,15 @@ def test_node_on_standby_can_die_and_is_fenced() -> None:
 
 def test_budgets_add_up_and_so_does_what_is_explained() -> None:
     found = expected(Pair(fault("server of the active killed"), fault("active frozen"), Moment(SERVER, ACTIVE)))
-    assert found.budget == 2 * FAILOVER
+    assert found.budget == FAILOVER + FAILOVER
     assert (found.fenced, found.explained, found.cases) == ((ACTIVE,), ("db-server",), ("D1", "A5"))
 
 
 def test_start_that_fails_on_the_only_node_may_wait_for_the_other_one_to_boot() -> None:
     pair = Pair(fault("active frozen"), fault("server of the passive killed"), Moment(SERVER, PASSIVE))
-    assert expected(pair).budget == 2 * FAILOVER + COLD_START
+    assert expected(pair).budget == FAILOVER + FAILOVER + COLD_START
     again = Pair(fault("server of the active killed"), fault("server of the active killed"), Moment(SERVER, ACTIVE))
-    assert expected(again).budget == 2 * FAILOVER
+    assert expected(again).budget == FAILOVER + FAILOVER
 
 
 def test_second_fault_in_a_takeover_is_a_case_of_its_own() -> None:

@@ -11,6 +11,7 @@ from typing import Any
 
 import facts
 import pytest
+from scenario.budgets import Pace
 from scenario.client.client_log import ClientLog
 from scenario.controls import control_checks
 from scenario.controls.control import CAUGHT, MISSED, OTHERWISE, judge
@@ -152,7 +153,7 @@ def not_online() -> list[str]:
 
 
 def silent_for(seconds: float, scenario: str) -> list[str]:
-    return invariants.outage_within(ClientLog({1: 0.5}, {1: 1.0}), 1.0 + seconds, BY_NAME[scenario].budget)
+    return invariants.outage_within(ClientLog({1: 0.5}, {1: 1.0}), 1.0 + seconds, Pace().seconds(BY_NAME[scenario].budget))
 
 
 def state(function: str, result: dict[str, Any]) -> list[str]:

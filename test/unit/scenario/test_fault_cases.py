@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import importlib
 import re
 from pathlib import Path
@@ -10,8 +9,9 @@ from pathlib import Path
 import pytest
 import scenario
 from scenario import sites
+from scenario.budgets import Pace
 from scenario.faults import scenarios
-from scenario.faults.fault_cases import CASES, TESTS, coverage, key_of, report, verdicts_of
+from scenario.faults.fault_cases import CASES, coverage, report, verdicts_of
 from scenario.faults.faults import RESOURCES
 from scenario.lab import Lab
 from scenario.verdict.verdicts import FAIL, PASS, UNKNOWN
@@ -21,15 +21,15 @@ MODULES = [importlib.import_module(f"scenario.faults.{path.stem}") for path in s
 SCENARIOS = scenarios.ALL
 
 
-def test_there_are_73_cases_and_scenarios_and_tests_play_nothing_else() -> None:
+def test_there_are_73_cases_and_scenarios_play_nothing_else() -> None:
     assert len(CASES) == 73
     assert {case for one in SCENARIOS for case in one.cases} <= set(CASES)
-    assert {case for cases in TESTS.values() for case in cases} <= set(CASES)
 
 
 def test_make_test_all_plays_at_least_30_cases() -> None:
-    played = {case for one in SCENARIOS if one.tier != "faults" for case in one.cases} | {case for cases in TESTS.values() for case in cases}
-    assert len(played) >= 30
+    played = {case for one in SCENARIOS if one.tier != "faults" for case in one.cases}
+    # test_build.py interrupts the formula, also with a node down, and applies it twice.
+    assert len(played | {"M2", "M4", "M5"}) >= 30
 
 
 def _tables(module):
@@ -64,40 +64,20 @@ def test_scenario_names_parts_and_resources_that_there_are(one) -> None:
     assert set(one.fencing_fails) <= {*one.fenced, *one.perhaps}
     assert set(one.refused) <= set(one.fenced)
     assert set(one.explained) <= set(RESOURCES)
-    assert one.budget > 0
-
-
-@pytest.mark.parametrize("name", TESTS)
-def test_tests_that_play_cases_are_there(name: str) -> None:
-    file, _, test = name.partition("::")
-    tree = ast.parse((FOLDER / file).read_text(encoding="utf-8"))
-    assert test in {node.name for node in tree.body if isinstance(node, ast.FunctionDef)}
-
-
-def test_test_is_known_by_file_and_name_whatever_its_parameters() -> None:
-    assert key_of("test/scenario/test_build.py::test_second_apply_changes_nothing[real]") in TESTS
-    assert key_of("test_build.py::test_second_apply_changes_nothing") in TESTS
+    assert Pace().seconds(one.budget) > 0
 
 
 def test_worst_verdict_on_a_case_counts() -> None:
-    build, second = list(TESTS)[:2]
-    assert verdicts_of([(("A1", "S12"), PASS)], {}) == {"A1": PASS, "S12": PASS}
-    assert verdicts_of([(("A1",), PASS), (("A1", "A2"), FAIL)], {}) == {"A1": FAIL, "A2": FAIL}
-    assert verdicts_of([(("A1",), UNKNOWN), (("A1",), PASS)], {}) == {"A1": UNKNOWN}
-    assert verdicts_of([], {build: True, second: True}) == {"M2": PASS, "M4": PASS, "M5": PASS}
-    assert verdicts_of([(("M5",), PASS)], {build: False}) == {"M2": FAIL, "M5": FAIL}
-    assert verdicts_of([], {"test_build.py::test_of_something_else": True}) == {}
+    assert verdicts_of([(("A1", "S12"), PASS)]) == {"A1": PASS, "S12": PASS}
+    assert verdicts_of([(("A1",), PASS), (("A1", "A2"), FAIL)]) == {"A1": FAIL, "A2": FAIL}
+    assert verdicts_of([(("A1",), UNKNOWN), (("A1",), PASS)]) == {"A1": UNKNOWN}
 
 
 def test_report_has_a_line_for_each_case_and_counts() -> None:
-    found = report({"A1": PASS, "A2": FAIL, "D1": UNKNOWN, "D2": PASS}, everything=True)
-    assert len(found) == 73 + 1
-    assert found[0] == f"A1   pass        {CASES['A1']}"
-    assert found[1].split()[:2] == ["A2", "fail"]
-    assert found[2] == f"A3   not played  {CASES['A3']}"
+    found = report({"A1": PASS, "A2": FAIL, "D1": UNKNOWN, "D2": PASS})
+    assert [line.split()[:2] for line in found[:-1]] == [["A1", PASS], ["A2", FAIL], ["D1", UNKNOWN], ["D2", PASS]]
     assert found[-1].startswith("4 of 73 fault cases; not: A3, ")
     assert found[-1].endswith(": 2 passed, 1 failed, 1 unknown")
-    assert [line.split()[0] for line in report({"D1": PASS}, everything=False)[:-1]] == ["D1"]
 
 
 def test_what_was_not_played_is_named() -> None:

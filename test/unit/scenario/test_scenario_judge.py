@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from scenario import scenario
+from scenario.budgets import Pace
 from scenario.client.client_log import ClientLog
 from scenario.scenario import Scenario
 from scenario.verdict.sample import MOUNT, Sample
@@ -14,7 +15,7 @@ from scenario.verdict.status import Fencing, Status
 
 LOG = ClientLog({1: 1.0, 2: 2.0}, {1: 1.1, 2: 2.1})
 TWO_MOUNTS = [Sample(node, at / 2, "boot", frozenset([MOUNT])) for at in range(2, 8) for node in ("db1", "db2")]
-PLAYED = Scenario("active powered off", lambda _stage: None, fenced=("active",), budget=5.0)
+PLAYED = Scenario("active powered off", lambda _stage: None, fenced=("active",))
 
 
 class Lab:
@@ -38,7 +39,7 @@ def stage(*, answers: bool, sees: tuple[str, ...]) -> Any:
     lab.view = lambda node: after if node in sees else None
     return SimpleNamespace(
         lab=lab, writer=SimpleNamespace(read=lambda: LOG, read_back=read_back), before=SimpleNamespace(fencing=()),
-        named=lambda parts: [{"active": "db1", "passive": "db2"}[part] for part in parts],
+        pace=Pace(), own_times=[], named=lambda parts: [{"active": "db1", "passive": "db2"}[part] for part in parts],
     )  # fmt: skip
 
 

@@ -47,8 +47,9 @@ def kept(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     for name, stand_in in {"Writer": Client, **dict.fromkeys(("Sampler", "Journals", "Pool", "StatusWatch"), Recorder)}.items():
         monkeypatch.setattr(scenario, name, stand_in)
     stage = SimpleNamespace(active="db1", passive="db2", writer=Client(), wait_served=lambda since: None)
-    monkeypatch.setattr(scenario, "Stage", lambda lab, writer, before, sampler: SimpleNamespace(lab=lab, **vars(stage)))
+    monkeypatch.setattr(scenario, "Stage", lambda lab, writer, before, sampler, pace: SimpleNamespace(lab=lab, pace=pace, **vars(stage)))
     monkeypatch.setattr(scenario, "wait_whole", lambda lab, seconds=0.0: SimpleNamespace(dc="db1"))
+    monkeypatch.setattr(scenario.budgets, "pace_of", lambda lab, more: scenario.budgets.Pace())
     monkeypatch.setattr(scenario, "heal", lambda lab: None)
     monkeypatch.setattr(scenario, "_judge", lambda *_: [])
     monkeypatch.setattr(scenario.evidence, "timeline", lambda lab, kept, head: names.append(f"timeline of {head.fault}"))

@@ -47,6 +47,9 @@ class FakeLab:
     def verb(self, *words: str, check: bool = True) -> CompletedProcess[str]:
         return self.printed.get(" ".join(words[-1:]), CompletedProcess([], 0, " ".join(words), ""))
 
+    def job(self, *words: str) -> CompletedProcess[str]:
+        return self.verb(*words)
+
     def orchestrate(self, *words: str) -> CompletedProcess[str]:
         return self.verb("orchestrate", *words)
 

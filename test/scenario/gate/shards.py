@@ -1,0 +1,182 @@
+"""The table of shards. Each takes about half an hour on two cores, and needs no other one to have run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+
+from scenario.faults import (
+    faults,
+    faults_address,
+    faults_bmc,
+    faults_checks,
+    faults_cluster,
+    faults_database,
+    faults_fencing,
+    faults_forged,
+    faults_formula,
+    faults_monitor,
+    faults_network,
+    faults_node,
+    faults_patience,
+    faults_port,
+    faults_routed,
+    faults_sbd,
+    faults_serving,
+    faults_settings,
+    faults_storage,
+    faults_takeover,
+    faults_unfit,
+    faults_unseen,
+    faults_upgrade,
+)
+from scenario.formula import released
+from scenario.scenario import Scenario
+
+FROM_SNAPSHOT = "HADB_FROM_SNAPSHOT"
+"""In pytest's environment: start from the cluster that an earlier shard has built."""
+
+
+@dataclass(frozen=True)
+class Shard:
+    """One run of pytest.
+
+    tests, without
+        Folders, files and ids of tests.
+    environment
+        Without ``FROM_SNAPSHOT``, its lab starts with blank nodes.
+    venv
+        Its folder in the cache.
+    programs
+        What it needs on the PATH that `make` does not install.
+    """
+
+    name: str
+    tests: tuple[str, ...]
+    without: tuple[str, ...] = ()
+    environment: Mapping[str, str] = field(default_factory=dict)
+    options: tuple[str, ...] = ()
+    venv: str = "venv"
+    programs: tuple[str, ...] = ()
+
+    @property
+    def arguments(self) -> list[str]:
+        """What pytest is given."""
+        return [*self.options, *self.tests, *(f"--deselect={one}" for one in self.without)]
+
+
+def _in(file: str, *tests: str) -> tuple[str, ...]:
+    path = f"test/scenario/test_{file}.py"
+    return tuple(f"{path}::test_{test}" for test in tests) or (path,)
+
+
+def _played(names: Iterable[str]) -> tuple[str, ...]:
+    return _in("faults", *(f"invariants_hold[{name.replace(' ', '-')}]" for name in names))
+
+
+def _built(name: str, tests: tuple[str, ...], without: tuple[str, ...] = (), **environment: str) -> Shard:
+    return Shard(name, tests, without, {FROM_SNAPSHOT: "1", **environment})
+
+
+def _of_faults(name: str, *tables: Iterable[Scenario]) -> Shard:
+    names = (one.name for table in tables for one in table if one.name not in _DOWNTIMES)
+    return _built(name, (*_played(names), *_NOTHING_LEFT))
+
+
+def _upgrades(*commits: str) -> tuple[str, ...]:
+    return _in("upgrade", *(f"cluster_of_the_release_before_is_taken_over[{one}]" for one in commits))
+
+
+_NOTHING_LEFT = _in("faults", "orchestration_finds_nothing_to_do_after_all_faults")
+# The commonest faults, and those whose outages the manual quotes.
+_DOWNTIMES = (
+    *(one.name for one in faults.SCENARIOS),
+    "server hung",
+    "clients of the active lost",
+    "array pauses for two minutes",
+    "bmc and power of the active lost together",
+)
+_ON_EVERYTHING = (
+    *(one.name for one in faults_sbd.SCENARIOS),
+    "all storage paths of the active lost",
+    "both lose the array",
+    "array slow",
+    "bmc lies about a frozen active",
+)
+_SBD_ADDED = _in("sbd", "sbd_is_added", "with_sbd[sbd-plug-pulled]", "with_short_timers")
+_SBD_DRILLED = _in(
+    "sbd",
+    "the_drill_proves_both_watchdogs",
+    "the_drill_names_a_watchdog_that_does_not_fire",
+    "sbd_is_taken_off",
+)
+_FROM_OFF_SITE = _in("backup", "the_pillar_and_the_restic_repository_give_the_database_back")
+_BACKUP_VOLUME = _in(
+    "backup",
+    "a_volume_that_is_too_small_for_a_restore_costs_nova_no_write",
+    "a_power_cut_during_a_load_is_a_finding_on_the_other_node",
+    "a_killed_restore_to_now_is_finished_by_the_same_command",
+    "binlogs_give_way_to_a_client_that_rewrites_the_same_rows",
+    "the_runbooks_step_gets_a_full_volume_going_again",
+)
+_SHARED_MASTER = ("test/orchestration/test_shared_master.py", "test/orchestration/test_edited_pillar.py")
+_NEWEST = released.COMMITS[-1]
+_HALF = len(faults_unfit.SCENARIOS) // 2
+
+SHARDS = (
+    Shard("build", (*_in("discover"), *_in("build"), *_in("predictions"))),
+    Shard("secrets", _in("security")),
+    _built("downtimes", (*_played(_DOWNTIMES), *_NOTHING_LEFT)),
+    _of_faults("server", faults_database.SCENARIOS, faults_serving.SCENARIOS, faults_port.SCENARIOS),
+    _of_faults("nodes", faults_node.SCENARIOS, faults_cluster.SCENARIOS, faults_takeover.SCENARIOS),
+    _of_faults("storage", faults_storage.SCENARIOS, faults_patience.SCENARIOS, faults_address.SCENARIOS),
+    _of_faults(
+        "network",
+        faults_network.SCENARIOS,
+        faults_routed.SCENARIOS,
+        faults_forged.SCENARIOS,
+        faults_checks.SCENARIOS,
+    ),
+    _of_faults("fencing", faults_fencing.SCENARIOS, faults_bmc.SCENARIOS),
+    _of_faults("formula", faults_formula.SCENARIOS, faults_settings.SCENARIOS, faults_upgrade.SCENARIOS),
+    _of_faults("monitor", faults_monitor.SCENARIOS, faults_unseen.SCENARIOS),
+    _of_faults("unfit-1", faults_unfit.SCENARIOS[:_HALF]),
+    _of_faults("unfit-2", faults_unfit.SCENARIOS[_HALF:]),
+    _built("everything", _played(_ON_EVERYTHING), SITE="everything"),
+    _built("sbd", _SBD_ADDED),
+    _built("sbd-faults", _in("sbd"), (*_SBD_ADDED, *_SBD_DRILLED)),
+    _built("devices", (*_SBD_DRILLED, *_in("devices"))),
+    _built("functions", (*_in("functions"), *_in("reactor"), *_in("monitoring"))),
+    _built("nova", (*_in("nova"), *_in("nova_api"))),
+    _built("cloud", _in("cloud")),
+    _built("backup", _in("backup"), (*_BACKUP_VOLUME, *_FROM_OFF_SITE)),
+    _built("backup-volume", _BACKUP_VOLUME),
+    _built("growth", _in("growth")),
+    Shard("from-nothing", (*_FROM_OFF_SITE, *_in("package"))),
+    Shard("stock-salt", _in("stock_salt")),
+    Shard("kitchen", _in("kitchen"), programs=("bundle",)),
+    Shard("clusters", _in("clusters")),
+    Shard("adopt", _in("adopt")),
+    Shard(
+        "upgrade", (*_upgrades(_NEWEST), *_in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"))
+    ),
+    Shard("upgrade-mysql", _upgrades(_NEWEST), environment={"SITE": "mysql84"}, programs=("micromamba",)),
+    Shard("upgrade-older", _upgrades(*released.COMMITS[:-1])),
+    Shard("upgrade-sbd", _in("upgrade", "the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored")),
+    Shard(
+        "upgrade-debian12",
+        _upgrades(released.COMMITS[0], _NEWEST),
+        environment={"DISTRO": "debian12", "SALT": "3006.24"},
+    ),
+    Shard("orchestration", ("test/orchestration",), _SHARED_MASTER),
+    Shard("shared-master", _SHARED_MASTER),
+    Shard("salt-3006", ("test/orchestration",), venv="venv-3006"),
+    Shard("tools", ("test/tool",), options=("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed")),
+    Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed")),
+)
+
+
+def place(file: str) -> int:
+    """Return where a file of tests first comes in the table; after all others if it does not."""
+    files = [test.partition("::")[0].rpartition("/")[2] for shard in SHARDS for test in shard.tests]
+    return files.index(file) if file in files else len(files)
