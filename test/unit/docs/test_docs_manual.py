@@ -22,6 +22,7 @@ from hadb_core.storage import sbd_plan
 
 RUNBOOK = (ROOT / "docs/runbook.md").read_text(encoding="utf-8")
 README = (ROOT / "README.md").read_text(encoding="utf-8")
+FIRST_SCREEN = " ".join(README.partition("\n## ")[0].split())
 # Every expression in the source that gives a code and is not a literal, with its values. Empty: it passes one on.
 COMPUTED = {
     "CODE": {sbd_plan.CODE},
@@ -104,11 +105,19 @@ def test_the_figures_are_the_measured_ones() -> None:
 
 
 def test_every_figure_of_the_readme_is_in_the_table_that_it_links_to() -> None:
-    assert "(docs/performance.md#expected-downtime)" in README.partition("```")[0]
+    assert "(docs/performance.md#expected-downtime)" in FIRST_SCREEN
     figures = "".join(manual_figures.blocks()["docs/performance.md", mark] for mark in ("downtime", "cloud"))
-    (cloud,) = (one for one in manual_figures.cloud().values() if one.get("where") == "containers")
-    assert f"{cloud['boots']} servers" in README and f"**{cloud['stuck']} failed**" in README
     assert set() < set(FIGURE.findall(README)) <= set(FIGURE.findall(figures))
+    assert set() < set(re.findall(r"[\d.]+ s \([\d.-]+\)", FIRST_SCREEN)) <= set(re.findall(r"[\d.]+ s \([\d.-]+\)", figures))
+    (moves,) = (one for one in manual_figures.cloud().values() if one.get("where") == "containers")
+    cuts = manual_figures.cloud()["power cut, a cloud with kolla-ansible's pools"]
+    assert f"{moves['boots']} servers through {len(moves['pauses'])} of them, and {moves['stuck'] or 'none'} got" in FIRST_SCREEN
+    assert f"{len(cuts['pauses'])} power cuts left {cuts['stuck']} of {cuts['boots']} servers" in FIRST_SCREEN
+
+
+def test_the_readme_gives_the_commands_before_any_figure() -> None:
+    places = [FIRST_SCREEN.index(one) for one in ("make demo", "make test", "(#install-and-run)", " s (")]
+    assert places == sorted(places)
 
 
 def test_what_a_removal_deletes_is_listed_as_installed() -> None:
