@@ -9,6 +9,7 @@ from pathlib import Path
 from pages import filled
 
 from bench import results, table
+from bench.cases import PEER
 from bench.native import report
 
 PAGE = Path(__file__).resolve().parents[2] / "test/results/performance.md"
@@ -49,13 +50,14 @@ def fill(build: Path = results.BUILD, page: Path = PAGE, kept: Path = results.KE
     Raises ValueError when there are no results, or the page has no place for them.
     """
     found = results.read(build / "results.json")
-    block = f"![timeline of the outages]({PLOT})\n\n{table.markdown(found)}"
-    text = filled(page.read_text(encoding="utf-8"), "bench", block)
+    text = page.read_text(encoding="utf-8")
+    if any(getattr(found, names[0]) for part, names in results.PARTS.items() if part != PEER):
+        text = filled(text, "bench", f"![timeline of the outages]({PLOT})\n\n{table.markdown(found)}")
+        shutil.copyfile(build / PLOT, page.parent / PLOT)
     if found.peer:
         text = filled(
             text, "peer", f"{table.comparison(found)}\n![commits a second through a power cut]({POWER_CUT})"
         )
         shutil.copyfile(build / POWER_CUT, page.parent / POWER_CUT)
-    shutil.copyfile(build / PLOT, page.parent / PLOT)
     shutil.copyfile(build / "results.json", kept)
     page.write_text(text, encoding="utf-8")
