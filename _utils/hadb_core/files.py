@@ -24,6 +24,11 @@ def read(path: str | Path) -> str | None:
         return None
 
 
+def stripped(path: str | Path) -> str:
+    """Return the value in a file, as sysfs has them, without its newline; ``""`` when there is no such file."""
+    return (read(path) or "").strip()
+
+
 def text(path: str | Path) -> str:
     """Return the text of a file that is there. One that is not UTF-8, as an old comment may make it, is read as Latin-1."""
     try:

@@ -25,7 +25,7 @@ def interfaces(node: Node) -> Iterator[Finding]:
     for nic in sorted(
         {nic for address, nic in node.vips.values() if ":" in address and (NICS / nic).exists()}
     ):
-        if (files.read(IPV6 / nic / "disable_ipv6") or "").strip() != "0":
+        if files.stripped(IPV6 / nic / "disable_ipv6") != "0":
             remedy = (
                 f"`sysctl net/ipv6/conf/{nic}/disable_ipv6=0` there, and see /etc/sysctl.d and /proc/cmdline"
             )

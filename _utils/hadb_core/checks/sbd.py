@@ -50,7 +50,7 @@ def safety(node: Node) -> Iterator[Finding]:
 
 
 def _runs() -> bool:
-    return Path("/proc", (files.read(PID_FILE) or "").strip() or "none").exists()
+    return Path("/proc", files.stripped(PID_FILE) or "none").exists()
 
 
 def _in_use(node: Node) -> sbd.Wanted | None:

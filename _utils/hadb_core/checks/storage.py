@@ -158,4 +158,4 @@ def _space(node: Node) -> list[dict[str, Any]]:
 
 def _is_volume(node: Node, dev: str) -> bool:
     volume = block.device(node.volume)
-    return volume is not None and (files.read(volume / "dev") or "").strip() == dev
+    return volume is not None and files.stripped(volume / "dev") == dev

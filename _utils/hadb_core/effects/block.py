@@ -57,7 +57,7 @@ def paths(run_all: RunAll, wwids: Sequence[str]) -> dict[str, Any]:
     # sysfs lists the paths of a map; only a LUN without one costs a question to udev.
     maps = {wwid: device(f"disk/by-id/dm-uuid-mpath-{wwid}") for wwid in wwids}
     seen: dict[str, tuple[list[str], str | None]] = {
-        wwid: ([one.name for one in (entry / "slaves").iterdir()], _stripped(entry / "dm/name"))
+        wwid: ([one.name for one in (entry / "slaves").iterdir()], files.stripped(entry / "dm/name"))
         for wwid, entry in maps.items()
         if entry
     }
@@ -131,20 +131,20 @@ def _paths_of(disk: str) -> list[str]:
 
 def _state(disk: str) -> str:
     # Not "inaccessible", which is the passive side of an array.
-    if disk.startswith("nvme") and _stripped(BLOCK / disk / "ana_state") == "persistent-loss":
+    if disk.startswith("nvme") and files.stripped(BLOCK / disk / "ana_state") == "persistent-loss":
         return "persistent-loss"
     # Only SCSI disks have that file; NVMe has its controller's there.
-    state = _stripped(BLOCK / disk / "device/state")
+    state = files.stripped(BLOCK / disk / "device/state")
     return "running" if state in ("", "live") else state
 
 
 def _node(entry: Path) -> block_devices.Node | None:
-    size, dev = _stripped(entry / "size"), _stripped(entry / "dev")
+    size, dev = files.stripped(entry / "size"), files.stripped(entry / "dev")
     if not (size and dev):
         return None
     # With hundreds of paths each file that is not asked for counts.
     mapped = entry.name.startswith("dm-")
-    number = 0 if mapped else int(_stripped(entry / "partition") or 0)
+    number = 0 if mapped else int(files.stripped(entry / "partition") or 0)
     holders = entry / "holders"
     return block_devices.Node(
         name=entry.name,
@@ -153,10 +153,6 @@ def _node(entry: Path) -> block_devices.Node | None:
         partition=number,
         parent=entry.resolve().parent.name if number else "",
         holders=tuple(sorted(one.name for one in holders.iterdir())) if holders.is_dir() else (),
-        dm_name=_stripped(entry / "dm/name") if mapped else "",
-        dm_uuid=_stripped(entry / "dm/uuid") if mapped else "",
+        dm_name=files.stripped(entry / "dm/name") if mapped else "",
+        dm_uuid=files.stripped(entry / "dm/uuid") if mapped else "",
     )
-
-
-def _stripped(path: Path) -> str:
-    return (files.read(path) or "").strip()

@@ -43,18 +43,18 @@ def described(run_all: RunAll, device: str) -> dict[str, Any] | None:
 
 
 def _of_sysfs(run_all: RunAll, sysfs: Path) -> dict[str, Any]:
-    identity, driver = _value(sysfs / "identity"), (sysfs / "device/driver").resolve().name
+    identity, driver = files.stripped(sysfs / "identity"), (sysfs / "device/driver").resolve().name
     known: dict[str, Any] = {
-        key: int(_value(sysfs / key) or 0) for key in ("pretimeout", "min_timeout", "max_timeout")
+        key: int(files.stripped(sysfs / key) or 0) for key in ("pretimeout", "min_timeout", "max_timeout")
     }
-    known["nowayout"] = _value(sysfs / "nowayout") == "1"
+    known["nowayout"] = files.stripped(sysfs / "nowayout") == "1"
     # A kernel without CONFIG_WATCHDOG_SYSFS only tells which driver is behind it, and Linux 6.1 has no `options`.
     if "Software" in identity or not (identity or (sysfs / "device").exists()):
         known |= _of_softdog(run_all)
     if driver == "hpwdt" and not identity:
         known["pretimeout"] = _HPWDT_PRETIMEOUT
     if (
-        int(_value(sysfs / "options") or "0", 0) & _ALARM_ONLY
+        int(files.stripped(sysfs / "options") or "0", 0) & _ALARM_ONLY
         or identity == "iamt_wdt"
         or driver == "mei_wdt"
     ):
@@ -65,24 +65,20 @@ def _of_sysfs(run_all: RunAll, sysfs: Path) -> dict[str, Any]:
 def _of_softdog(run_all: RunAll) -> dict[str, Any]:
     # Its parameters are not in sysfs. The last value counts.
     loading = run(run_all, ["modprobe", "--show-depends", "softdog"], answers=ANY_ANSWER).out
-    is_harmless = re.findall(r"soft[_-]noboot=(\d+)", loading)[-1:] not in ([], ["0"])
-    return {"software": True, "no_reset": "(softdog) has soft_noboot" if is_harmless else ""}
+    never_resets = re.findall(r"soft[_-]noboot=(\d+)", loading)[-1:] not in ([], ["0"])
+    return {"software": True, "no_reset": "(softdog) has soft_noboot" if never_resets else ""}
 
 
 def _of_old_driver() -> dict[str, Any]:
     options = ROOT / "sys/module/ipmi_watchdog/parameters"
     if not options.exists():
         return {"no_reset": "has a driver that does not say what it does"}
-    interrupts = _value(options / "preaction") != "pre_none"
+    interrupts = files.stripped(options / "preaction") != "pre_none"
     return {
-        "nowayout": _value(options / "nowayout") in ("Y", "1"),
-        "pretimeout": int(_value(options / "pretimeout") or 0) if interrupts else 0,
-        "no_reset": "(ipmi_watchdog) has action=none" if _value(options / "action") == "none" else "",
+        "nowayout": files.stripped(options / "nowayout") in ("Y", "1"),
+        "pretimeout": int(files.stripped(options / "pretimeout") or 0) if interrupts else 0,
+        "no_reset": "(ipmi_watchdog) has action=none" if files.stripped(options / "action") == "none" else "",
     }
-
-
-def _value(path: Path) -> str:
-    return (files.read(path) or "").strip()
 
 
 def _holder(proc: Path, devices: Collection[str]) -> str:

@@ -87,7 +87,7 @@ def _devices(wwid: str, lun: Mapping[str, Any]) -> Iterator[Path]:
 
 
 def _is_flagged(entry: Path) -> bool:
-    return (files.read(entry / "ro") or "").strip() == "1"
+    return files.stripped(entry / "ro") == "1"
 
 
 def _query_all(paths: list[str]) -> dict[str, Answer]:
