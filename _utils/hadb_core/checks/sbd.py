@@ -10,7 +10,7 @@ from hadb_core.checks import heartbeat
 from hadb_core.checks.node import Node
 from hadb_core.effects import block, sbd_lun, transport, watchdog
 from hadb_core.findings import Finding, finding
-from hadb_core.storage import sbd, sbd_plan
+from hadb_core.storage import sbd, sbd_plan, storage_ready
 
 PID_FILE = Path("/run/sbd.pid")
 # Corosync's own, where its file has none.
@@ -60,9 +60,7 @@ def _in_use(node: Node) -> sbd.Wanted | None:
 
 def _has_path(node: Node, wanted: sbd.Wanted) -> bool:
     """Return whether the LUN can be read without waiting for ``max_pause``."""
-    return (
-        "running" in block.paths(node.run_all, [wanted.wwid]).get(wanted.wwid, {}).get("paths", {}).values()
-    )
+    return storage_ready.all_alive([wanted.wwid], block.paths(node.run_all, [wanted.wwid]))
 
 
 def _of_corosync(node: Node) -> timeouts.Timers:
