@@ -101,14 +101,6 @@ def changed(path: str | Path) -> int:
         return 0
 
 
-def sizes(folder: str | Path) -> Iterator[int]:
-    """Yield how many bytes each file below a directory takes on its disk. What goes meanwhile is left out."""
-    for place, _, names in os.walk(folder):
-        for name in names:
-            with contextlib.suppress(FileNotFoundError):
-                yield Path(place, name).lstat().st_blocks * 512
-
-
 def nearest(path: str | Path) -> Path:
     """Return a path, or the nearest directory above it that exists."""
     return next(one for one in (Path(path), *Path(path).parents) if one.exists())

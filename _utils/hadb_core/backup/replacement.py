@@ -7,7 +7,6 @@ from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
 from hadb_core.backup import census, dumps, loads, progress, room, safety, single, staging, trial
 from hadb_core.effects import db_client, unfinished
 from hadb_core.errors import CommandFailed, HadbError, Refused, reason
@@ -155,7 +154,7 @@ class Replacement:
         )
         if not server["logs"]:
             new, old = new._replace(binlog=0), dumps.NO_COST
-        freed = sum(sum(files.sizes(folder)) for folder in self._live.values())
+        freed = sum(map(room.occupied, self._live.values()))
         self._volume.require(peak(new, old, freed))
 
     def _refuse_locked(self) -> None:

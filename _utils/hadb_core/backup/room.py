@@ -53,12 +53,20 @@ class Disk(NamedTuple):
 
 def length(folder: Path, without: Collection[Path] = ()) -> int:
     """Return the bytes that a copy of a directory takes. Its files may take fewer: holes, or a compressing share."""
-    total = 0
+    return sum(status.st_size for path, status in _files_below(folder) if path not in without)
+
+
+def occupied(folder: Path) -> int:
+    """Return the bytes that the files of a directory take on their disk, which its removal frees."""
+    return sum(status.st_blocks * 512 for _, status in _files_below(folder))
+
+
+def _files_below(folder: Path) -> Iterator[tuple[Path, os.stat_result]]:
+    """Yield each file with its status. One that is removed meanwhile is left out."""
     for place, _, names in os.walk(folder):
         for path in (Path(place, name) for name in names):
             with contextlib.suppress(FileNotFoundError):
-                total += 0 if path in without else path.lstat().st_size
-    return total
+                yield path, path.lstat()
 
 
 @contextlib.contextmanager

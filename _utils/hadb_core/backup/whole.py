@@ -65,7 +65,7 @@ class Restore:
         """Raise Refused where backup, redo log and what the binlogs add do not fit beside the live data."""
         staging.refuse_scattered(self._config, self._volume.datadir)
         needed = staging.size_of(self._directory, route, self._config)
-        room.Disk(self._draft.parent, staging.GROW).require(needed - sum(files.sizes(self._draft)))
+        room.Disk(self._draft.parent, staging.GROW).require(needed - room.occupied(self._draft))
 
     @contextlib.contextmanager
     def staged(self, route: Route) -> Iterator[None]:
