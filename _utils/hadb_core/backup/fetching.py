@@ -136,9 +136,12 @@ class Fetch:
         run(directly, ["sync", "--file-system", str(self._draft)], timeout=None)
 
     def _logs_after(self, name: str) -> list[Path]:
-        """Return the lacking binlogs that follow a backup; with the oldest one, all."""
-        backup = share.catalog(self._directory).backups.get(name)
-        if not backup or name == self._backups[-1]:
+        """Return the lacking binlogs that follow a backup; with the oldest one or an unreadable one, all."""
+        if name == self._backups[-1]:
+            return self._lacking_logs()
+        try:
+            backup = manifest.read(self._directory / name)
+        except (OSError, ValueError, KeyError):
             return self._lacking_logs()
         start = (timelines.by_name(backup.timeline).began, backup.position.number if backup.position else 0)
         return [path for path in self._lacking_logs() if _order(path) >= start]
