@@ -53,9 +53,10 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
     outdated = [path for path, text in material.files.items() if files.read(path) != text]
     read = max(files.changed(socket), files.changed(_LOADED))
     is_newer = bool(outdated) or max(map(files.changed, material.files)) > read
-    warnings = db_tls.warnings(material, names)
+    faults = db_tls.faults(material, names)
+    warnings = [] if faults else db_tls.warnings(material, names)
     return {
-        "faults": db_tls.faults(material, names),
+        "faults": faults,
         **({"warnings": warnings} if warnings else {}),
         "outdated": outdated,
         "reload": is_newer and _uses_them(socket),

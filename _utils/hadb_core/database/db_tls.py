@@ -69,10 +69,10 @@ def faults(material: Material, wanted: Sequence[str]) -> list[str]:
 
 
 def warnings(material: Material, wanted: Sequence[str]) -> list[str]:
-    """Return why a strict client would refuse what has no :func:`faults`."""
+    """Return why a strict client would refuse the server. Call it only for what has no :func:`faults`."""
     client, server = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     client.verify_flags |= ssl.VERIFY_X509_STRICT
-    if not wanted or faults(material, wanted) or [*_trust(client, material.ca), *_present(server, material)]:
+    if not wanted or [*_trust(client, material.ca), *_present(server, material)]:
         return []
     try:
         _shake_hands(client, server, wanted[0])
