@@ -6,7 +6,7 @@ Programs go by its code, never by its words. docs/runbook.md has an entry for ea
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -59,6 +59,12 @@ def cleanup(resource: str = "") -> str:
 def runbook(entry: str) -> str:
     """Return the suffix that points a message to its entry in the runbook; ``""`` without an entry."""
     return f" (docs/runbook.md#{entry})" if entry else ""
+
+
+def first_few(things: Sequence[object], most: int = 5) -> str:
+    """Return a list for a message, cut short as in ``a, b and 7 more``."""
+    more = f" and {len(things) - most} more" if len(things) > most else ""
+    return ", ".join(map(str, things[:most])) + more
 
 
 def no_answer(node: str) -> Finding:

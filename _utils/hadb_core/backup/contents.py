@@ -9,6 +9,7 @@ from typing import NamedTuple
 from hadb_core.backup import binlog, manifest, records, recovery, share, timelines
 from hadb_core.backup.timelines import Backup
 from hadb_core.errors import Refused
+from hadb_core.findings import first_few
 
 # restic reads in the order of names, and a timeline's record must not promise more than the binlogs that it has read.
 # So the records go into the snapshot as copies that were made before, in a directory whose name begins so.
@@ -72,7 +73,7 @@ def of(able: recovery.Recovery, names: Collection[str], copied: Collection[str])
     logs = list(_logs_after(able, base, copied)) if able.site.log else []
     needed = [folder / name for name in records.read(folder / manifest.NAME).get("files", ())]
     if lost := [str(path) for path in needed if not path.exists()]:
-        raise _lost(manifest.some(lost))
+        raise _lost(first_few(lost))
     ours = able.timelines_of(filesystem)
     return Contents(
         taken,

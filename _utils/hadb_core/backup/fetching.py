@@ -11,6 +11,7 @@ from hadb_core import files
 from hadb_core.backup import binlog, contents, manifest, progress, room, share, timelines
 from hadb_core.backup.restic import Repository, Snapshot
 from hadb_core.errors import HadbError, Refused, reason
+from hadb_core.findings import first_few
 from hadb_core.process import directly, run
 
 # Not that of backups and restores: a restore can begin while older backups are still on their way.
@@ -82,7 +83,7 @@ class Fetch:
         if faults:
             there = [name for name in self._backups if (self._directory / name).exists()]
             raise Refused(
-                f"not fetched: {manifest.some(faults)}. Backups that have arrived: {', '.join(there) or 'none'}",
+                f"not fetched: {first_few(faults)}. Backups that have arrived: {', '.join(there) or 'none'}",
                 "fix that and fetch again; `salt-run hadb.backup test=True` lists what can be restored",
             )
         return sorted(fetched)

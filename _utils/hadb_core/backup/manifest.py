@@ -10,6 +10,7 @@ from typing import Any
 
 from hadb_core.backup import binlog, records, timelines
 from hadb_core.errors import HadbError
+from hadb_core.findings import first_few
 
 NAME = "hadb-backup.json"
 _NEEDED = {"node", "bytes", "server", "filesystem"}
@@ -62,13 +63,8 @@ def verify(folder: Path) -> bool:
         if found.get(name) != checksum
     ]
     if faults:
-        raise Damaged(some(faults))
+        raise Damaged(first_few(faults))
     return True
-
-
-def some(faults: list[str]) -> str:
-    """Return the first of possibly thousands of faults."""
-    return ", ".join(faults[:5]) + (f" and {len(faults) - 5} more" if len(faults) > 5 else "")
 
 
 def _checksums(folder: Path) -> dict[str, str]:

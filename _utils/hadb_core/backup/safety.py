@@ -8,8 +8,9 @@ import urllib.parse
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
-from hadb_core.backup import dumps, manifest, room, timelines
+from hadb_core.backup import dumps, room, timelines
 from hadb_core.errors import Refused
+from hadb_core.findings import first_few
 from hadb_core.process import RunAll, run
 
 INCOMPLETE = ".incomplete.sql"
@@ -22,7 +23,7 @@ def draft(socket: str, databases: Sequence[str], folders: Mapping[str, Path], sc
     file = scratch / _DRAFT
     faults = dumps.write(socket, list(folders), file) if folders else []
     absent = [name for name in databases if name not in folders]
-    dumps.finish(file, databases, absent, sum(map(room.length, folders.values())), manifest.some(faults))
+    dumps.finish(file, databases, absent, sum(map(room.length, folders.values())), first_few(faults))
     return dumps.read(file)
 
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from hadb_core.backup import dumps, manifest, room, trial
 from hadb_core.effects import db_client
 from hadb_core.errors import HadbError, Refused
+from hadb_core.findings import first_few
 from hadb_core.process import RunAll
 
 _DATABASES = (
@@ -56,7 +57,7 @@ def extract(run_all: RunAll, source: str, databases: Sequence[str], file: Path, 
     checksums = "".join(f"CHECKSUM TABLE {name};\n" for one in databases for name in tables.get(one, ()))
     before = trial.answers(run_all, checksums)
     if faults := dumps.write(trial.SOCKET, databases, file):
-        raise manifest.Damaged(manifest.some(faults))
+        raise manifest.Damaged(first_few(faults))
     dumps.finish(file, databases)
     dump = dumps.read(file)
     try:
@@ -72,7 +73,7 @@ def extract(run_all: RunAll, source: str, databases: Sequence[str], file: Path, 
     other = [row[0] for row in trial.answers(run_all, checksums) if row not in before]
     why = "a dump keeps six digits of a FLOAT; a whole restore is exact"
     return Extract(
-        dump, [f"not bit for bit as in the backup: {manifest.some(other)} ({why})"] if other else []
+        dump, [f"not bit for bit as in the backup: {first_few(other)} ({why})"] if other else []
     )
 
 

@@ -15,6 +15,7 @@ from hadb_core.database import db_config, db_paths, db_server, db_sql, db_trial
 from hadb_core.effects import db_client
 from hadb_core.effects.private_server import PrivateServer
 from hadb_core.errors import CommandFailed, Unreadable
+from hadb_core.findings import first_few
 from hadb_core.process import RunAll, run
 
 DIRECTORY = db_server.OF_BACKUPS
@@ -165,7 +166,7 @@ def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Seq
     except (Unreadable, CommandFailed):
         log = (files.read(private.log) or "it wrote no log").splitlines()
         said = [line.partition("[ERROR] ")[2] for line in log if "[ERROR] " in line] or log[-5:]
-        raise manifest.Damaged(f"no server starts from it: {manifest.some(said)}") from None
+        raise manifest.Damaged(f"no server starts from it: {first_few(said)}") from None
 
 
 def write_back(run_all: RunAll) -> None:
@@ -207,7 +208,7 @@ def check(run_all: RunAll) -> list[str]:
     faults = {row[0]: row[-1] for row in reversed(rows) if len(row) > 3 and row[-2].lower() == "error"}
     if faults:
         raise manifest.Damaged(
-            manifest.some([f"table {name}: {why}" for name, why in sorted(faults.items())])
+            first_few([f"table {name}: {why}" for name, why in sorted(faults.items())])
         )
     return sorted(tables(run_all, SOCKET))
 

@@ -11,11 +11,9 @@ from hadb_core import MANAGED, files
 from hadb_core.checks.node import Node
 from hadb_core.effects import block, multipath_trial
 from hadb_core.errors import Refused
-from hadb_core.findings import Finding, finding
+from hadb_core.findings import Finding, finding, first_few
 from hadb_core.process import RunAll, run
 from hadb_core.storage import lvm_site, multipath_carried, multipath_config, multipath_site
-
-_NAMED = 5  # packages in a message
 
 
 def multipath(node: Node) -> Iterator[Finding]:
@@ -42,10 +40,9 @@ def updates(node: Node) -> Iterator[Finding]:
     planned = run(node.run_all, ["apt-get", "--simulate", "dist-upgrade"]).out
     offered = re.findall(r"^Inst (\S+) \[", planned, re.MULTILINE)
     if waiting := sorted(name for name in offered if any(re.match(one, name) for one in patterns)):
-        more = f" and {len(waiting) - _NAMED} more" if len(waiting) > _NAMED else ""
         yield finding(
             "updates-waiting",
-            f"unattended upgrades leave out the updates of {', '.join(waiting[:_NAMED])}{more}",
+            f"unattended upgrades leave out the updates of {first_few(waiting)}",
             "`salt-run hadb.maintain upgrade=True` installs them, one node at a time",
         )
 

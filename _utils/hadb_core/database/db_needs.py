@@ -9,7 +9,7 @@ import posixpath
 import re
 from collections.abc import Collection, Iterator, Mapping
 
-from hadb_core.findings import Finding, finding
+from hadb_core.findings import Finding, finding, first_few
 
 DELETED = " (deleted)"
 """What the kernel adds to the path of an open file that has lost its name."""
@@ -100,5 +100,4 @@ def of_binlog(path: str) -> Finding:
 
 
 def _named(paths: Collection[str]) -> str:
-    more = f" and {len(paths) - _NAMED} more" if len(paths) > _NAMED else ""
-    return ", ".join(sorted(paths)[:_NAMED]) + more
+    return first_few(sorted(paths), _NAMED)

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from hadb_core import VERSION
-from hadb_core.findings import DIGEST, MINION, Finding
+from hadb_core.findings import DIGEST, MINION, Finding, first_few
 from hadb_core.pillar.document import digest
 
 # What the master itself works with; it has no use for the other modules, and some sites keep them off it.
@@ -26,10 +26,9 @@ def older(outdated: Collection[str], environment: str = "base") -> str:
     names = sorted(name for name in outdated if _MASTERS.match(name))
     if not names:
         return ""
-    more = f" and {len(names) - 1} more" if len(names) > 1 else ""
     where = "" if environment == "base" else f" saltenv=base,{environment}"
     return (
-        f"the master's own copy of hadb is older than the formula in its file_roots ({names[0]}{more}). "
+        f"the master's own copy of hadb is older than the formula in its file_roots ({first_few(names, 1)}). "
         f"What to do: `salt-run saltutil.sync_all{where}`, then run this again"
     )
 

@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from hadb_core.findings import Finding
-
-_NAMED = 5  # minions in a message
+from hadb_core.findings import Finding, first_few
 
 
 def with_the_pillar(
@@ -24,12 +22,11 @@ def with_the_pillar(
         one for one, named in clusters.items() if set(named) == set(nodes) and one not in (*nodes, master)
     )
     if others:
-        more = f" and {len(others) - _NAMED} more" if len(others) > _NAMED else ""
         yield Finding(
             "cluster",
             "pillar",
             "",
-            f"the pillar with its passwords has reached minions that are no nodes: {', '.join(others[:_NAMED])}{more}",
+            f"the pillar with its passwords has reached minions that are no nodes: {first_few(others)}",
             f"in the pillar's top.sls, give it only to `{','.join([*nodes, master])}` with `- match: list`, "
             "or with several clusters only to the nodes; "
             f"then `salt -L {','.join(others)} saltutil.refresh_pillar`, and change the passwords",
