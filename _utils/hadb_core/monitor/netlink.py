@@ -10,11 +10,11 @@ import ipaddress
 import os
 import socket
 import struct
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 from hadb_core.monitor.packets import Connection
 
-HEADER = struct.Struct("=IHHII")
+_HEADER = struct.Struct("=IHHII")
 _ERROR, _DONE = 2, 3
 _DUMP_REQUEST = 0x301
 _RTM_GETLINK, _RTM_GETADDR, _RTM_GETNEIGH = 18, 22, 30
@@ -40,7 +40,7 @@ def addresses(nic: str) -> list[str]:
     except OSError:
         return []
     found = []
-    for message in _dump(socket.NETLINK_ROUTE, _RTM_GETADDR, bytes(_ADDRESS_MESSAGE.size)):
+    for message in query(socket.NETLINK_ROUTE, _RTM_GETADDR, bytes(_ADDRESS_MESSAGE.size)):
         if _ADDRESS_MESSAGE.unpack_from(message)[-1] == index:
             values = dict(attributes(message[_ADDRESS_MESSAGE.size :]))
             found.append(str(ipaddress.ip_address(values.get(_IFA_LOCAL) or values[_IFA_ADDRESS])))
@@ -49,7 +49,7 @@ def addresses(nic: str) -> list[str]:
 
 def kinds() -> Iterator[tuple[str, str]]:
     """Yield each NIC's name and kind, such as ``veth``; that of hardware is empty."""
-    for message in _dump(socket.NETLINK_ROUTE, _RTM_GETLINK, bytes(_LINK_MESSAGE_SIZE)):
+    for message in query(socket.NETLINK_ROUTE, _RTM_GETLINK, bytes(_LINK_MESSAGE_SIZE)):
         values = dict(attributes(message[_LINK_MESSAGE_SIZE:]))
         kind = dict(attributes(values.get(_IFLA_LINKINFO, b""))).get(_IFLA_INFO_KIND, b"")
         yield os.fsdecode(values[_IFLA_IFNAME].rstrip(b"\0")), kind.rstrip(b"\0").decode()
@@ -57,7 +57,7 @@ def kinds() -> Iterator[tuple[str, str]]:
 
 def bridged() -> Iterator[tuple[str, int]]:
     """Yield the MAC addresses that bridges know, each with the interface index of its port."""
-    for message in _dump(socket.NETLINK_ROUTE, _RTM_GETNEIGH, _NEIGHBOUR_MESSAGE.pack(socket.AF_BRIDGE, 0)):
+    for message in query(socket.NETLINK_ROUTE, _RTM_GETNEIGH, _NEIGHBOUR_MESSAGE.pack(socket.AF_BRIDGE, 0)):
         values = dict(attributes(message[_NEIGHBOUR_MESSAGE.size :]))
         yield values.get(_NDA_LLADDR, b"").hex(":"), _NEIGHBOUR_MESSAGE.unpack_from(message)[1]
 
@@ -68,7 +68,7 @@ def connections() -> Iterator[Connection]:
         request = _DIAG_REQUEST.pack(family, socket.IPPROTO_TCP, _WITH_A_CLIENT)
         # A kernel without IPv6 knows no such family.
         with contextlib.suppress(FileNotFoundError):
-            for message in _dump(_NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, request + bytes(_SOCKET_ID.size)):
+            for message in query(_NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, request + bytes(_SOCKET_ID.size)):
                 own_port, client_port, own, client = _SOCKET_ID.unpack_from(message, _SOCKET_ID_OFFSET)
                 yield Connection(_text(family, own), own_port, _text(family, client), client_port)
 
@@ -81,14 +81,18 @@ def _text(family: int, packed: bytes) -> str:
     return text.removeprefix("::ffff:") if "." in text else text
 
 
-def _dump(protocol: int, kind: int, request: bytes) -> Iterator[bytes]:
+def query(protocol: int, kind: int, request: bytes, flags: int = _DUMP_REQUEST) -> Generator[bytes, None, None]:
+    """Yield the messages of the kernel's answer, without their headers. Raises OSError with the kernel's error.
+
+    Only a dump and an acknowledgement have an end. Of any other answer, take one message.
+    """
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as kernel:
-        kernel.send(HEADER.pack(HEADER.size + len(request), kind, _DUMP_REQUEST, 0, 0) + request)
+        kernel.send(_HEADER.pack(_HEADER.size + len(request), kind, flags, 0, 0) + request)
         while True:
             data, offset = kernel.recv(1 << 16), 0
             while offset < len(data):
-                length, answer, *_ = HEADER.unpack_from(data, offset)
-                payload = data[offset + HEADER.size : offset + length]
+                length, answer, *_ = _HEADER.unpack_from(data, offset)
+                payload = data[offset + _HEADER.size : offset + length]
                 if answer in (_ERROR, _DONE):
                     if code := -struct.unpack_from("=i", payload)[0]:
                         raise OSError(code, os.strerror(code))

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
-import os
 import socket
 import struct
 
-from hadb_core.monitor.netlink import ATTRIBUTE, HEADER, attributes
+from hadb_core.monitor.netlink import ATTRIBUTE, attributes, query
 
 # The kernel's rtmsg and ndmsg, which have the same size.
 _ROUTE, _NEIGHBOUR = struct.Struct("=BBB9x"), struct.Struct("=B3xi2xBx")
-_ERROR, _GET_ROUTE, _NEW_NEIGHBOUR, _GET_NEIGHBOUR = 2, 26, 28, 30
+_GET_ROUTE, _NEW_NEIGHBOUR, _GET_NEIGHBOUR = 26, 28, 30
 _REQUEST, _ACKNOWLEDGE, _CREATE = 0x1, 0x4, 0x400
 _DESTINATION, _SOURCE, _NIC, _GATEWAY = 1, 2, 4, 5
 _MAC = 2
@@ -42,11 +42,5 @@ def _attribute(kind: int, address: bytes) -> bytes:
 
 def _query(kind: int, request: bytes, flags: int = 0) -> dict[int, bytes]:
     """Return the attributes of the kernel's answer."""
-    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
-        kernel.send(HEADER.pack(HEADER.size + len(request), kind, _REQUEST | flags, 0, 0) + request)
-        answer = kernel.recv(1 << 16)
-    if HEADER.unpack_from(answer)[1] == _ERROR:
-        if code := -struct.unpack_from("=i", answer, HEADER.size)[0]:
-            raise OSError(code, os.strerror(code))
-        return {}
-    return dict(attributes(answer[HEADER.size + _ROUTE.size :]))
+    with contextlib.closing(query(socket.NETLINK_ROUTE, kind, request, _REQUEST | flags)) as answer:
+        return dict(attributes(next(answer, b"")[_ROUTE.size :]))
