@@ -2,10 +2,12 @@
 
 import math
 import random
+import re
 import time
 
 import pytest
 
+from documents import ROOT
 from hadb_core import notices
 from hadb_core.backup import commits, health, offsite, records, restic, retention, share, timelines
 from hadb_core.backup.binlog import Commit, Position
@@ -166,6 +168,13 @@ def test_settings_that_spoil_a_recovery_are_named_in_any_spelling():
     said = "\n".join(db_binlog.remarks(settings))
     assert all(words in said for words in ("binlog_do_db=a,b", "is mixed", "sql_log_bin in init_connect"))
     assert not list(db_binlog.remarks(db_binlog.SETTINGS))
+
+
+def test_the_agent_gives_a_crashed_binlog_the_limits_of_the_option_file():
+    agent = (ROOT / "hadb/files/agents/server").read_text()
+    for key in ("binlog_expire_logs_seconds", "loose_slave_connections_needed_for_purge"):
+        option = key.removeprefix("loose_").replace("_", "-")
+        assert re.findall(rf"--loose-{option}=(\d+)", agent) == [str(db_binlog.SETTINGS[key])]
 
 
 def test_a_fetch_takes_the_newest_snapshot_unless_it_may_be_of_another_volume():
