@@ -195,7 +195,7 @@ def check_multipath_conf(path, content, carried=""):
     cluster depends on. Says nothing where there is no multipath-tools yet.
 
     path, content
-        ``/etc/multipath.conf`` and all that it would hold.
+        ``/etc/multipath.conf`` and all that it would hold. Any other path is tried as that one: multipath reads no other.
     carried
         As for ``write_multipath_conf``.
 
