@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import select
 import socket
@@ -174,6 +175,29 @@ def test_the_relay_hears_and_speaks_on_a_nic_that_was_deleted_and_made_again(hos
     until(lambda: all(one.heard_at > since + 1 for one in both), 30, "the relays do not meet again")
 
 
+@contextlib.contextmanager
+def _working(host: Host, node: SimpleNamespace, *loops) -> Iterator[None]:
+    """Run endless loops on a host. Afterwards the node is emptied, which ends each at its next look at it."""
+
+    def work(loop) -> None:
+        try:
+            loop()
+        except AttributeError:
+            if vars(node):
+                raise
+
+    threads = [threading.Thread(target=work, args=(loop,), daemon=True) for loop in loops]
+    for thread in threads:
+        host.does(thread.start)
+    try:
+        yield
+    finally:
+        vars(node).clear()
+        for thread in threads:
+            thread.join(30)
+    assert not any(thread.is_alive() for thread in threads)
+
+
 def test_a_client_that_waits_for_a_starting_server_is_listed_beside_those_of_the_node_before(
     hosts, tmp_path, monkeypatch
 ) -> None:
@@ -188,9 +212,8 @@ def test_a_client_that_waits_for_a_starting_server_is_listed_beside_those_of_the
     node.server, node.is_mounted = lambda: 0, lambda: True
     monkeypatch.setattr(clients.instance, "holder", os.getpid)
     watched = clients.Clients(node)
-    for work in (watched.run, watched.save):
-        active.does(threading.Thread(target=work, daemon=True).start)
     with (
+        _working(active, node, watched.run, watched.save),
         active.does(socket.create_server, service),
         client.does(socket.create_connection, service) as waiting,
     ):
