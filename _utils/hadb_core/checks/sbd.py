@@ -41,7 +41,8 @@ def safety(node: Node) -> Iterator[Finding]:
     """The watchdog would reset the node, and the timeouts that are in force nest."""
     if not (wanted := _in_use(node)):
         return
-    device = watchdog.described(node.run_all, wanted.watchdog)
+    # sbd has the watchdog open, and the kernel lets no second program open it.
+    device = watchdog.described(node.run_all, wanted.watchdog, find_holder=False)
     yield from (finding("watchdog-unsafe", *fault) for fault in sbd_plan.of_watchdog(wanted, device))
     if _has_path(node, wanted) and (header := sbd.header(sbd_lun.start(wanted.device))):
         seen = {"watchdog": device, "path_failover": transport.path_failover(node.run_all, [wanted.wwid])}

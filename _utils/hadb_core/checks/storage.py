@@ -42,7 +42,8 @@ def watched(node: Node) -> Iterator[Finding]:
 
 def patience(node: Node) -> list[Finding]:
     """Whatever waits for the volume outlasts a path failover."""
-    timers = timeouts.Timers(**node.timers, path_failover=transport.path_failover(node.run_all, node.luns))
+    seconds = transport.path_failover(node.run_all, node.luns)
+    timers = timeouts.Timers(**node.timers)._replace(path_failover=seconds)
     return timeouts.violated(timeouts.OF_VOLUME, timers)
 
 

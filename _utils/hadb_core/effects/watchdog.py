@@ -25,11 +25,12 @@ _PLAIN = {
 }
 
 
-def described(run_all: RunAll, device: str) -> dict[str, Any] | None:
+def described(run_all: RunAll, device: str, *, find_holder: bool = True) -> dict[str, Any] | None:
     """Return what the kernel says of a watchdog; None where there is none.
 
     ``no_reset`` is why it may not reset the node, and ``holder`` the program other than sbd that has it open.
     ``pretimeout``, ``min_timeout`` and ``max_timeout`` are seconds, and 0 where there is none.
+    Without ``find_holder`` that key is empty, which saves reading the open files of all processes.
     """
     name = (ROOT / device.lstrip("/")).resolve().name
     if not (ROOT / "dev" / name).exists():
@@ -39,7 +40,8 @@ def described(run_all: RunAll, device: str) -> dict[str, Any] | None:
     names = ("watchdog0", "watchdog") if name in ("watchdog", "watchdog0") else (name,)
     sysfs = ROOT / "sys/class/watchdog" / names[0]
     known = _of_sysfs(run_all, sysfs) if sysfs.exists() else _of_old_driver()
-    return {**_PLAIN, **known, "holder": _holder(ROOT / "proc", [f"/dev/{one}" for one in names])}
+    holder = _holder(ROOT / "proc", [f"/dev/{one}" for one in names]) if find_holder else ""
+    return {**_PLAIN, **known, "holder": holder}
 
 
 def _of_sysfs(run_all: RunAll, sysfs: Path) -> dict[str, Any]:

@@ -29,8 +29,9 @@ import hadb_clusters
 import hadb_salt
 from documents import ROOT
 from hadb_core import notices
-from hadb_core.checks import activation, fresh, heartbeat, network, pacemaker, run, server, storage, table
+from hadb_core.checks import activation, fresh, heartbeat, network, pacemaker, run, sbd, server, storage, table
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
+from hadb_core.effects import watchdog
 from hadb_core.findings import finding
 from hadb_core.monitor import fencing, release, schedule
 from hadb_core.port import instance
@@ -533,6 +534,19 @@ def test_a_file_of_corosync_that_changes_later_is_compared_again(active):
 def test_a_safe_sbd_reports_nothing(active):
     with_sbd(sync_timeout=35000)(active)
     assert active.unfit() == []
+
+
+def test_the_holder_of_the_watchdog_is_not_searched_while_sbd_runs(active, monkeypatch):
+    with_sbd()(active)
+    monkeypatch.setattr(watchdog, "_holder", lambda *_: pytest.fail("all open files are searched"))
+    assert list(sbd.safety(fresh.node(active.run_all, active.document))) == []
+
+
+def test_the_measured_path_failover_replaces_one_in_the_settings(passive):
+    with_slow_paths(passive)
+    node = fresh.node(passive.run_all, passive.document)
+    node.timers["path_failover"] = 0
+    assert "operation-below-path" in [one.code for one in storage.patience(node)]
 
 
 def test_paths_that_outlast_a_timeout_are_refused_only_before_the_build(passive):
