@@ -170,7 +170,9 @@ def _mutual(events: Mapping[Said, Event]) -> set[Said]:
 
 def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]:
     """Leave out the start of a node of which it is known how it ended: it may come minutes later, and is no new failure."""
-    gone, poisoned = set(), set()
+    gone: set[str] = set()
+    # Until when a node's fencing is the confirmation of its pill. A fencing that fails has none.
+    poisoned: dict[str, float] = {}
     for one in lines:
         what = events[one].what if one in events else ""
         if what == outages.BOOTED:
@@ -182,9 +184,9 @@ def _news(lines: Iterable[Said], events: Mapping[Said, Event]) -> Iterator[Said]
         elif pill := re.search(signs.POISON_PILL, one.text):
             # The node boots before msgwait is over and it counts as fenced.
             gone.add(pill[1])
-            poisoned.add(pill[1])
-        elif what == outages.FENCED and events[one].node in poisoned:
-            poisoned.discard(events[one].node)
+            poisoned[pill[1]] = one.at + int(pill[2]) + _CALM
+        elif what == outages.FENCED and one.at < poisoned.get(events[one].node, 0):
+            del poisoned[events[one].node]
         elif what in (outages.LOST, outages.FENCED):
             gone.add(events[one].node)
         yield one

@@ -274,3 +274,15 @@ def test_a_reset_by_sbd_is_one_incident_and_no_crash() -> None:
     assert [told(one) for one in later] == [
         "db2 had crashed or lost its power: it started without having been shut down"
     ]
+
+
+def test_a_fencing_long_after_a_pill_is_not_its_confirmation() -> None:
+    fenced = "Peer db2 was terminated (reboot) by db1 on behalf of pacemaker-controld.6523@db1: OK"
+    said = [
+        Said(1000, "db1", "fence_hadb_sbd", "db2 has a poison pill; waiting 40 s, in which it resets itself"),
+        Said(1005, "db2", "kernel", "Linux version 6.12.0"),
+        Said(5000, "db1", "fence_hadb", "db2 was off already"),
+        Said(5001, "db1", "pacemaker-controld", fenced),
+        Said(5300, "db2", "kernel", "Linux version 6.12.0"),
+    ]
+    assert [told(one) for one in incidents(said)[1:]] == ["db2 fenced: db2 had no power"]
