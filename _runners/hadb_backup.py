@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup import census, recovery, replacement, side, single, timelines, trial
+from hadb_core.backup import census, recovery, side, single, timelines, trial
 from hadb_core.database import db_content
+from hadb_core.effects import unfinished
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
 from hadb_pair import Pair, Silent
@@ -320,7 +321,7 @@ def _source(done: dict[str, Any]) -> str:
 
 
 def _saved(done: dict[str, Any]) -> str:
-    return f"{done['old']}; {replacement.way_back(done['old'])}" if done.get("old") else ""
+    return f"{done['old']}; {unfinished.way_back(done['old'])}" if done.get("old") else ""
 
 
 def _kept(node: str, done: dict[str, Any]) -> str:

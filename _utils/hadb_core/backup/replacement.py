@@ -24,14 +24,6 @@ def peak(new: dumps.Cost, old: dumps.Cost, freed: int) -> int:
     return new.binlog + max(new.tables - freed, old.binlog)
 
 
-def way_back(old: str | Path) -> str:
-    """Return how an operator undoes a restore."""
-    if not old:
-        return "no dump has the old data"
-    what = "that incomplete" if str(old).endswith(safety.INCOMPLETE) else "the old"
-    return f"{unfinished.undo_command(old)} brings {what} data back"
-
-
 def earlier_dump(record: Mapping[str, str], databases: Collection[str]) -> str | None:
     """Return the safety dump of an unfinished restore of these databases, which stays their way back.
 
@@ -44,7 +36,8 @@ def earlier_dump(record: Mapping[str, str], databases: Collection[str]) -> str |
     if len(earlier) > 1 or (last and set(names) != set(databases)):
         raise Refused(
             f"an earlier restore of {', '.join(names)} has not finished",
-            f"first restore exactly database={','.join(names)}" + (f", or {way_back(last)}" if last else ""),
+            f"first restore exactly database={','.join(names)}"
+            + (f", or {unfinished.way_back(last)}" if last else ""),
         )
     return earlier.pop()
 
@@ -102,7 +95,7 @@ class Replacement:
         before = census.take(self._run_all, self._socket, self._databases)
         self._refuse_locked()
         unfinished.write(self._volume.path, self._unfinished | dict.fromkeys(self._databases, old))
-        tell(f"Loading {self._names}; {way_back(old)}")
+        tell(f"Loading {self._names}; {unfinished.way_back(old)}")
         try:
             marks = (loads.beginning(name, name in self._live, old) for name in self._databases)
             dumps.execute(self._socket, "".join(marks))
@@ -145,7 +138,7 @@ class Replacement:
                 )
                 return HadbError(f"{self._names} was not restored: {error}. {outcome}")
         first = f"{error.remedy}; then " if isinstance(error, room.Full) else ""
-        undo = f", or {way_back(old)}" if old else ""
+        undo = f", or {unfinished.way_back(old)}" if old else ""
         return Refused(f"{self._names} is half restored: {reason(error)}", f"{first}restore it again{undo}")
 
     def _require_room(self, new: dumps.Cost, old: dumps.Cost = dumps.NO_COST) -> None:

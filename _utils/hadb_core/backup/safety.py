@@ -9,11 +9,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from hadb_core.backup import dumps, room, timelines
+from hadb_core.effects.unfinished import INCOMPLETE
 from hadb_core.errors import Refused
 from hadb_core.findings import first_few
 from hadb_core.process import RunAll, run
 
-INCOMPLETE = ".incomplete.sql"
 _DRAFT = "before.sql"
 _FILES = ".files"
 

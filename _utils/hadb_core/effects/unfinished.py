@@ -11,6 +11,8 @@ from pathlib import Path
 from hadb_core import files, untrusted
 from hadb_core.findings import Finding, finding
 
+# How the name of a safety dump ends that lacks some of the old data.
+INCOMPLETE = ".incomplete.sql"
 _RECORD = ".hadb-unfinished"
 # The server's account can write the record, and root will type the command that is made of it.
 _DUMP = re.compile(r".*/[\w.%~-]+\.sql", re.ASCII)
@@ -43,12 +45,20 @@ def undo_command(dump: str | Path) -> str:
     return f"`salt-run hadb.restore {Path(dump).name} undo=True`"
 
 
+def way_back(old: str | Path) -> str:
+    """Return how an operator undoes a restore."""
+    if not old:
+        return "no dump has the old data"
+    what = "that incomplete" if str(old).endswith(INCOMPLETE) else "the old"
+    return f"{undo_command(old)} brings {what} data back"
+
+
 def findings(dumps: Mapping[str, str]) -> Iterator[Finding]:
     """Yield one finding for each restore in a record."""
     for dump in dict.fromkeys(dumps.values()):
         names = [re.sub(r"[^\w $.-]", "?", name) for name in dumps if dumps[name] == dump]
         remedy = (
-            f"{undo_command(dump)} brings the old data back"
+            way_back(dump)
             if dump
             else f"`salt-run hadb.restore database={shlex.quote(','.join(names))} until=now replace=True`"
             " brings the old data back; without `until`, that of the newest backup"

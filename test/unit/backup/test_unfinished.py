@@ -27,3 +27,9 @@ def test_a_planted_record_puts_no_command_of_its_own_into_the_remedy(tmp_path):
 def test_nothing_is_written_where_the_volume_has_left(tmp_path):
     with pytest.raises(FileNotFoundError):
         unfinished.write(tmp_path / "mysql", {"a": ""})
+
+
+def test_an_incomplete_dump_is_not_said_to_have_the_old_data():
+    whole, incomplete = unfinished.findings({"a": "/b/a-before-1.sql", "b": "/b/b-before-1.incomplete.sql"})
+    assert whole.remedy.endswith("brings the old data back")
+    assert incomplete.remedy.endswith("brings that incomplete data back")
