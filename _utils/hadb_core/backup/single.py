@@ -72,9 +72,7 @@ def extract(run_all: RunAll, source: str, databases: Sequence[str], file: Path, 
     dump.tables = sum(room.length(loaded[name]) for name in databases)
     other = [row[0] for row in trial.answers(run_all, checksums) if row not in before]
     why = "a dump keeps six digits of a FLOAT; a whole restore is exact"
-    return Extract(
-        dump, [f"not bit for bit as in the backup: {first_few(other)} ({why})"] if other else []
-    )
+    return Extract(dump, [f"not bit for bit as in the backup: {first_few(other)} ({why})"] if other else [])
 
 
 def estimate(backup: Path, databases: Sequence[str]) -> dumps.Cost:

@@ -207,9 +207,7 @@ def check(run_all: RunAll) -> list[str]:
         raise manifest.Damaged(f"CHECK TABLE failed: {db_server.said(error.err)}") from None
     faults = {row[0]: row[-1] for row in reversed(rows) if len(row) > 3 and row[-2].lower() == "error"}
     if faults:
-        raise manifest.Damaged(
-            first_few([f"table {name}: {why}" for name, why in sorted(faults.items())])
-        )
+        raise manifest.Damaged(first_few([f"table {name}: {why}" for name, why in sorted(faults.items())]))
     return sorted(tables(run_all, SOCKET))
 
 

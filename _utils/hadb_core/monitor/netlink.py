@@ -81,7 +81,9 @@ def _text(family: int, packed: bytes) -> str:
     return text.removeprefix("::ffff:") if "." in text else text
 
 
-def query(protocol: int, kind: int, request: bytes, flags: int = _DUMP_REQUEST) -> Generator[bytes, None, None]:
+def query(
+    protocol: int, kind: int, request: bytes, flags: int = _DUMP_REQUEST
+) -> Generator[bytes, None, None]:
     """Yield the messages of the kernel's answer, without their headers. Raises OSError with the kernel's error.
 
     Only a dump and an acknowledgement have an end. Of any other answer, take one message.

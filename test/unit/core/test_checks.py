@@ -29,7 +29,18 @@ import hadb_clusters
 import hadb_salt
 from documents import ROOT
 from hadb_core import notices
-from hadb_core.checks import activation, fresh, heartbeat, network, pacemaker, run, sbd, server, storage, table
+from hadb_core.checks import (
+    activation,
+    fresh,
+    heartbeat,
+    network,
+    pacemaker,
+    run,
+    sbd,
+    server,
+    storage,
+    table,
+)
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
 from hadb_core.effects import watchdog
 from hadb_core.findings import finding
