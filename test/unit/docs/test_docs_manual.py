@@ -108,10 +108,17 @@ def test_every_figure_of_the_readme_is_in_the_table_that_it_links_to() -> None:
     assert "(docs/performance.md#expected-downtime)" in FIRST_SCREEN
     figures = "".join(manual_figures.blocks()["docs/performance.md", mark] for mark in ("downtime", "cloud"))
     assert set() < set(FIGURE.findall(README)) <= set(FIGURE.findall(figures))
-    assert set() < set(re.findall(r"[\d.]+ s \([\d.-]+\)", FIRST_SCREEN)) <= set(re.findall(r"[\d.]+ s \([\d.-]+\)", figures))
+    assert (
+        set()
+        < set(re.findall(r"[\d.]+ s \([\d.-]+\)", FIRST_SCREEN))
+        <= set(re.findall(r"[\d.]+ s \([\d.-]+\)", figures))
+    )
     (moves,) = (one for one in manual_figures.cloud().values() if one.get("where") == "containers")
     cuts = manual_figures.cloud()["power cut, a cloud with kolla-ansible's pools"]
-    assert f"{moves['boots']} servers through {len(moves['pauses'])} of them, and {moves['stuck'] or 'none'} got" in FIRST_SCREEN
+    assert (
+        f"{moves['boots']} servers through {len(moves['pauses'])} of them, and {moves['stuck'] or 'none'} got"
+        in FIRST_SCREEN
+    )
     assert f"{len(cuts['pauses'])} power cuts left {cuts['stuck']} of {cuts['boots']} servers" in FIRST_SCREEN
 
 
