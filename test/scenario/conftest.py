@@ -41,9 +41,9 @@ def formula(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 def session() -> Iterator[Session]:
     """The lab, up; taken down at the end unless HADB_SCENARIO_KEEP=1."""
     lab = sites.chosen_lab()
-    # State events cost a tenth of a second a state. What looks for secrets looks at them too.
     start = from_snapshot if os.environ.get(shards.FROM_SNAPSHOT) else up
     try:
+        # State events cost a tenth of a second a state. What looks for secrets looks at them too.
         yield start(lab, *([] if EVERYTHING else ["--no-state-events"]))
     finally:
         down(lab)
