@@ -68,7 +68,8 @@ def read(path: Path) -> Report:
             failures.append(f"{_test_id(case)}: {_reason(problems[0])}")
         elif skipped := list(case.iter("skipped")):
             skips[_reason(skipped[0])] += 1
-        else:
+        # pytest writes an interrupted test without a name.
+        elif case.get("name"):
             passed += 1
     # `skip` writes a case without a class; pytest, which would exit with 0 here, always gives one.
     if not passed and not failures and any(case.get("classname") for case in cases):

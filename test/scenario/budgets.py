@@ -8,6 +8,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from statistics import median
 from typing import Any
 
 import yaml
@@ -124,5 +125,6 @@ class Pace:
 def pace_of(lab: Lab, more: pillars.More) -> Pace:
     """Measure a lab whose pillar says ``more``. Raises LabError if the array does not answer."""
     pillar = yaml.safe_load(pillars.text(more, lab.file.read_text(encoding="utf-8")))
-    seconds = int(lab.ask(lab.array, _PROGRAMS).stdout) / 1e9
+    # One look can meet a busy moment, and would double the budget.
+    seconds = median(int(lab.ask(lab.array, _PROGRAMS).stdout) for _ in range(3)) / 1e9
     return Pace(documents.completed(pillar), max(1, seconds / _PROGRAMS_AT_FULL_SPEED))
