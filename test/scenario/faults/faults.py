@@ -19,8 +19,6 @@ SEEN_SECONDS = 60.0
 # Seconds until the loss of the array has led to a takeover: a monitor's interval and time-out, a stop's time-out,
 # and fencing.
 LOST_ARRAY = 180.0
-# The same until I/O goes on on the other path.
-LOST_PATH = 30.0
 POLL = 0.5
 PIDS = "$(pidof mariadbd mysqld)"
 # The server's SLEEP() lasts until a time of day: after the clock was put back, the pooled clients' queries would take that much
