@@ -20,6 +20,7 @@ from scenario.wait import until
 
 from hadb_core.monitor import clients, netlink, packets, relay, tickle, vips
 from hadb_core.monitor.relay import Relay, successors
+from hadb_core.port import tap
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 _MAC = "02:00:00:00:00:50"
@@ -66,6 +67,25 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
         )
         with pytest.raises(ConnectionResetError):
             waiting.recv(1)
+
+
+@pytest.mark.parametrize("size", [1, 1 << 18])
+def test_looking_for_answers_to_tickles_reads_no_data_of_other_connections(
+    hosts: list[Host], size: int
+) -> None:
+    node, array, _ = hosts
+    node.ip(f"link add eth0 type veth peer name eth0 netns {array.id}")
+    node.ip("address add 192.0.2.1/24 dev eth0", "link set eth0 up")
+    array.ip("address add 192.0.2.2/24 dev eth0", "link set eth0 up")
+    with (
+        node.does(tap.opened, tap.BOTH_WAYS, tickle._BARE_ACKS) as link,
+        array.does(socket.create_server, ("", 3260)) as listener,
+        node.does(socket.create_connection, ("192.0.2.2", 3260)) as reader,
+        listener.accept()[0] as writer,
+    ):
+        threading.Thread(target=writer.sendall, args=(bytes(size),)).start()
+        assert len(reader.recv(size, socket.MSG_WAITALL)) == size
+        assert {one.payload for one in tap.segments(link)} == {b""}
 
 
 def test_the_peers_connection_to_a_vip_never_reaches_the_server_and_a_failure_has_its_reason(

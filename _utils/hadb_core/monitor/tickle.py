@@ -17,7 +17,7 @@ from hadb_core.monitor import netlink, next_hop, packets
 from hadb_core.monitor.packets import Connection
 from hadb_core.port import bpf, sockets, tap
 
-SYN, RST, ACK = 0x02, 0x04, 0x10
+SYN, RST, PSH, ACK = 0x02, 0x04, 0x08, 0x10
 _TICKLE = (
     # The answer to this does not count against a host's limit on challenge ACKs, but conntrack drops most of them.
     ACK,
@@ -26,9 +26,13 @@ _TICKLE = (
     # This removes what the two have left in conntrack where no connection is established. Clients ignore it.
     RST,
 )
-_ACKS = (
+_LONGEST_HEADERS = 120  # bytes of IP and TCP, with all options
+# An answer has no data. Reading the node's queries and its SAN traffic too would slow a server that has just started.
+_BARE_ACKS = (
+    (bpf.LOAD_LENGTH, 0, 0, 0),
+    (bpf.IF_GREATER, 4, 0, _LONGEST_HEADERS),
     (bpf.LOAD_BYTE_AT_X, 0, 0, 13),
-    (bpf.AND, 0, 0, SYN | RST | ACK),
+    (bpf.AND, 0, 0, SYN | RST | PSH | ACK),
     (bpf.IF_EQUAL, 0, 1, ACK),
     tap.KEEP,
     bpf.DROP,
@@ -48,7 +52,7 @@ def reset(connections: Collection[Connection]) -> None:
     if not connections:
         return
     expected: dict[Connection, int] = {}
-    with tap.opened(tap.BOTH_WAYS, _ACKS) as link, contextlib.closing(_Sender(link)) as sender:
+    with tap.opened(tap.BOTH_WAYS, _BARE_ACKS) as link, contextlib.closing(_Sender(link)) as sender:
 
         def read(*most: int) -> None:
             for answer in tap.segments(link, *most):
