@@ -19,12 +19,14 @@ from bench.against import report, run
 from bench.against.report import FAULTS, TODAY, Run
 from bench.against.sides import Sides
 from bench.peer import strike
-from bench.peer.cases import BOUND, TENFOLD, Fault
+from bench.peer.cases import BOUND, SWITCHOVER, TENFOLD, Fault
 from bench.peer.crowd import TEN_TIMES, Size
 from bench.peer.ours import Ours
 from bench.stand import Stand, machine
 
 _DIRECTORY = results.AGAINST.parent
+# Switchovers in one boot: there and back twice. One alone scatters by more than two releases differ.
+_MOVES = 4
 _say = partial(long_run.say, "bench")
 
 
@@ -79,11 +81,10 @@ def _turn(lab: Lab, side: str, faults: Sequence[Fault], number: int) -> Iterator
     for fault in faults:
         strike.mend(lab, Ours(lab))
         _move_to_the_dc(lab)
-        size, log = (
-            TEN_TIMES if fault is TENFOLD else Size(),
-            _DIRECTORY / f"{number}-{fault.id}-{side}.jsonl",
-        )
-        yield f"{fault.id}/{side}", run.of_fault(lab, fault, size, log)
+        size = TEN_TIMES if fault is TENFOLD else Size()
+        for repeat in range(_MOVES if fault is SWITCHOVER else 1):
+            log = _DIRECTORY / f"{number}-{repeat + 1}-{fault.id}-{side}.jsonl"
+            yield f"{fault.id}/{side}", run.of_fault(lab, fault, size, log)
 
 
 def _move_to_the_dc(lab: Lab) -> None:
