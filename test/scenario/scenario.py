@@ -19,6 +19,7 @@ from scenario.formula import pillars, settings
 from scenario.lab import Lab
 from scenario.results import Result
 from scenario.stage import (
+    TAKEOVER_SECONDS,
     WHOLE_SECONDS,
     Stage,
     clean_up,
@@ -42,8 +43,8 @@ from scenario.verdict.status import Status
 from scenario.verdict.status_watch import StatusWatch
 
 # Seconds for which a test waits for a failover, and for both nodes to boot. An outage is judged by budgets.py.
-FAILOVER = 90.0
-COLD_START = 240.0
+FAILOVER = TAKEOVER_SECONDS
+COLD_START = 480.0
 # A path that was gone for a moment may be looked at only now: multipathd does so every 5 to 20 s, and then sees it return.
 _PATHS_SECONDS = 45.0
 

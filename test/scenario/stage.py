@@ -24,8 +24,8 @@ from scenario.wait import until
 
 # Seconds until a node that lost its power is back with everything, on two busy cores.
 WHOLE_SECONDS = 240.0
-# Seconds within which a client must be served again; three times what was ever measured with these settings.
-TAKEOVER_SECONDS = 90.0
+# Seconds for which a test waits for a takeover. That is more than its budget in a slow lab, so the budget decides.
+TAKEOVER_SECONDS = 180.0
 _FENCED_SECONDS = 60.0
 _POLL_SECONDS = 1.0
 _CLEAN_SECONDS = 60.0

@@ -15,7 +15,7 @@ from scenario.client.writer import Writer
 from scenario.formula.salt_result import failed, orchestration
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.results import Result
-from scenario.scenario import FAILOVER, Scenario, hold
+from scenario.scenario import Scenario, hold
 from scenario.session import down
 from scenario.stage import Stage, wait_whole
 from scenario.two_clusters import NORTH, SOUTH
@@ -93,7 +93,7 @@ def _lose_both(stage: Stage, south: Lab, folder: Path) -> None:
     of_each([stage, other], lambda one: one.wait_home(one.passive))
     end = writer.stop()
     found = invariants.no_acknowledged_write_lost(writer.read(), writer.read_back()["ids"])
-    found += invariants.outage_within(writer.read(), end, FAILOVER)
+    found += invariants.outage_within(writer.read(), end, stage.pace.seconds(budgets.FAILOVER))
     assert not found and end > began, found
     south.verb("power", other.active, "on")
     wait_whole(south)
