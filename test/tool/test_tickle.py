@@ -76,7 +76,8 @@ def test_looking_for_answers_to_tickles_reads_no_data_of_other_connections(
     node, array, _ = hosts
     node.ip(f"link add eth0 type veth peer name eth0 netns {array.id}")
     node.ip("address add 192.0.2.1/24 dev eth0", "link set eth0 up")
-    array.ip("address add 192.0.2.2/24 dev eth0", "link set eth0 up")
+    # As on a wire, where only the last segment of a large write has PSH.
+    array.ip("address add 192.0.2.2/24 dev eth0", "link set eth0 up gso_max_segs 1")
     with (
         node.does(tap.opened, tap.BOTH_WAYS, tickle._BARE_ACKS) as link,
         array.does(socket.create_server, ("", 3260)) as listener,
