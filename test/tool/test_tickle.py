@@ -69,24 +69,23 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
             waiting.recv(1)
 
 
-@pytest.mark.parametrize("size", [1, 1 << 18])
-def test_looking_for_answers_to_tickles_reads_no_data_of_other_connections(
-    hosts: list[Host], size: int
+@pytest.mark.parametrize(("port", "payloads"), [(3260, set()), (3306, {b""}), (3307, {b""}), (3308, set())])
+def test_looking_for_answers_to_tickles_reads_neither_queries_nor_other_ports(
+    hosts: list[Host], port: int, payloads: set[bytes]
 ) -> None:
-    node, array, _ = hosts
-    node.ip(f"link add eth0 type veth peer name eth0 netns {array.id}")
+    node, client, _ = hosts
+    node.ip(f"link add eth0 type veth peer name eth0 netns {client.id}")
     node.ip("address add 192.0.2.1/24 dev eth0", "link set eth0 up")
-    # As on a wire, where only the last segment of a large write has PSH.
-    array.ip("address add 192.0.2.2/24 dev eth0", "link set eth0 up gso_max_segs 1")
+    client.ip("address add 192.0.2.2/24 dev eth0", "link set eth0 up")
     with (
-        node.does(tap.opened, tap.BOTH_WAYS, tickle._BARE_ACKS) as link,
-        array.does(socket.create_server, ("", 3260)) as listener,
-        node.does(socket.create_connection, ("192.0.2.2", 3260)) as reader,
-        listener.accept()[0] as writer,
+        node.does(tap.opened, tap.BOTH_WAYS, tickle._bare_acks_to({3306, 3307})) as link,
+        node.does(socket.create_server, ("", port)) as listener,
+        client.does(socket.create_connection, ("192.0.2.1", port)) as asking,
+        listener.accept()[0] as served,
     ):
-        threading.Thread(target=writer.sendall, args=(bytes(size),)).start()
-        assert len(reader.recv(size, socket.MSG_WAITALL)) == size
-        assert {one.payload for one in tap.segments(link)} == {b""}
+        asking.sendall(b"query")
+        assert served.recv(5) == b"query"
+        assert {one.payload for one in tap.segments(link)} == payloads
 
 
 def test_the_peers_connection_to_a_vip_never_reaches_the_server_and_a_failure_has_its_reason(

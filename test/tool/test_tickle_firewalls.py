@@ -155,8 +155,8 @@ def test_waiting_clients_are_reset_behind_a_firewall(site, firewall, monkeypatch
 @pytest.mark.parametrize(
     ("firewall", "part", "without"),
     [
-        ("node", "_BARE_ACKS", (tickle.bpf.DROP,)),
-        ("strict node", "_BARE_ACKS", (tickle.bpf.DROP,)),
+        ("node", "_bare_acks_to", lambda _: (tickle.bpf.DROP,)),
+        ("strict node", "_bare_acks_to", lambda _: (tickle.bpf.DROP,)),
         ("strict node", "_Sender._send_below_firewall", lambda *_: None),
     ],
 )

@@ -26,17 +26,6 @@ _TICKLE = (
     # This removes what the two have left in conntrack where no connection is established. Clients ignore it.
     RST,
 )
-_LONGEST_HEADERS = 120  # bytes of IP and TCP, with all options
-# An answer has no data. Reading the node's queries and its SAN traffic too would slow a server that has just started.
-_BARE_ACKS = (
-    (bpf.LOAD_LENGTH, 0, 0, 0),
-    (bpf.IF_GREATER, 4, 0, _LONGEST_HEADERS),
-    (bpf.LOAD_BYTE_AT_X, 0, 0, 13),
-    (bpf.AND, 0, 0, SYN | RST | PSH | ACK),
-    (bpf.IF_EQUAL, 0, 1, ACK),
-    tap.KEEP,
-    bpf.DROP,
-)
 _ROUND_TRIP = 0.1  # s
 _READ_BETWEEN = 16  # segments after each tickle, so that thousands of answers do not overflow the tap
 _HOPS = 64
@@ -52,7 +41,8 @@ def reset(connections: Collection[Connection]) -> None:
     if not connections:
         return
     expected: dict[Connection, int] = {}
-    with tap.opened(tap.BOTH_WAYS, _BARE_ACKS) as link, contextlib.closing(_Sender(link)) as sender:
+    answers = _bare_acks_to({one.port for one in connections})
+    with tap.opened(tap.BOTH_WAYS, answers) as link, contextlib.closing(_Sender(link)) as sender:
 
         def read(*most: int) -> None:
             for answer in tap.segments(link, *most):
@@ -68,6 +58,21 @@ def reset(connections: Collection[Connection]) -> None:
         # A client may have made a new connection from the same port meanwhile.
         for connection in expected.keys() - netlink.connections():
             sender.send(connection, RST, expected[connection])
+
+
+def _bare_acks_to(ports: Collection[int]) -> tuple[bpf.Instruction, ...]:
+    """Return a tap's program for the answers. To read queries and SAN traffic too would slow the new server."""
+    return (
+        (bpf.LOAD_HALF_AT_X, 0, 0, 2),
+        # A range, because the list on the volume may name more ports than a program can hold.
+        (bpf.IF_GREATER, 5, 0, max(ports)),
+        (bpf.IF_GREATER, 0, 4, min(ports) - 1),
+        (bpf.LOAD_BYTE_AT_X, 0, 0, 13),
+        (bpf.AND, 0, 0, SYN | RST | PSH | ACK),
+        (bpf.IF_EQUAL, 0, 1, ACK),
+        tap.KEEP,
+        bpf.DROP,
+    )
 
 
 class _Sender:
