@@ -25,7 +25,7 @@ from bench.peer.ours import Ours
 from bench.stand import Stand, machine
 
 _DIRECTORY = results.AGAINST.parent
-# Switchovers in one boot: there and back twice. One alone scatters by more than two releases differ.
+# Switchovers in one boot, there and back twice. Single ones differ by seconds, which would hide any change.
 _MOVES = 4
 _say = partial(long_run.say, "bench")
 
