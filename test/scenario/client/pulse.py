@@ -13,10 +13,10 @@ import pymysql
 from hadblab.run import run
 from scenario.client import network
 from scenario.lab import Lab
-from scenario.scenario import FAILOVER
 from scenario.wait import until
 
 _BEAT = 0.1  # s
+_LONGEST_PAUSE = 90.0  # s; no budget judges the cloud's pauses, so this wait does
 _ESTABLISHED = "ss -Htn state established"
 
 
@@ -30,7 +30,10 @@ class Pulse:
         """Return when the database answers next."""
         since = time.monotonic() + _BEAT
         return until(
-            lambda: next((at for at in self.answers if at > since), 0), FAILOVER, "no database answers", _BEAT
+            lambda: next((at for at in self.answers if at > since), 0),
+            _LONGEST_PAUSE,
+            "no database answers",
+            _BEAT,
         )
 
     def pause(self, since: float) -> float:
