@@ -73,14 +73,12 @@ def test_a_client_that_waits_for_a_lost_node_is_reset_by_the_new_one(
 def test_looking_for_answers_to_tickles_reads_neither_queries_nor_other_ports(
     hosts: list[Host], port: int, payloads: set[bytes]
 ) -> None:
-    node, client, _ = hosts
-    node.ip(f"link add eth0 type veth peer name eth0 netns {client.id}")
-    node.ip("address add 192.0.2.1/24 dev eth0", "link set eth0 up")
-    client.ip("address add 192.0.2.2/24 dev eth0", "link set eth0 up")
+    client, node, _ = hosts
+    relay_pair.wire(*hosts)
     with (
         node.does(tap.opened, tap.BOTH_WAYS, tickle._bare_acks_to({3306, 3307})) as link,
         node.does(socket.create_server, ("", port)) as listener,
-        client.does(socket.create_connection, ("192.0.2.1", port)) as asking,
+        client.does(socket.create_connection, (relay_pair.VIPS[0], port)) as asking,
         listener.accept()[0] as served,
     ):
         asking.sendall(b"query")
