@@ -13,7 +13,7 @@ from hadblab.errors import LabError
 from scenario import budgets
 from scenario.faults.faults import CALM, PIDS, POLL, RESOURCES, SEEN_SECONDS
 from scenario.lab import ORCHESTRATION_SECONDS
-from scenario.scenario import COLD_START, Scenario
+from scenario.scenario import COLD_START, FAILOVER, Scenario
 from scenario.stage import Stage, switch_on, wait_whole
 from scenario.verdict.sample import VOLUME
 from scenario.wait import until
@@ -57,7 +57,7 @@ def lose_power_in_a_switchover(stage: Stage) -> None:
     """The operator moves the database, and the node that is to have it loses its power: the database is back, and does not follow it."""
     lab, began = stage.lab, time.monotonic()
     verb = lab.background("salt-run", "hadb.switchover", log=stage.writer.log.parent / "switchover.txt")
-    until(lambda: any(VOLUME in sample.held for sample in stage.seen(stage.passive, began)), SEEN_SECONDS,
+    until(lambda: any(VOLUME in sample.held for sample in stage.seen(stage.passive, began)), FAILOVER,
           "the volume does not move", _AT_ONCE)  # fmt: skip
     lab.verb("power", stage.passive, "off")
     stage.wait_home(stage.active)
