@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 
+from hadblab.errors import LabError
 from hadblab.image_salt import PREFIX
 from scenario import budgets
 from scenario.faults.faults import POLL, RESOURCES, SEEN_SECONDS
@@ -189,13 +190,21 @@ def become_unfit(stage: Stage, way: Way) -> None:
             way.ends(stage)
             # Pacemaker tries it, so there may be a server that is about to end.
             until(
-                lambda: not stage.server_runs(stage.passive),
-                _SETTLED,
-                "hadb said that the node cannot take over, and it has",
+                lambda: _is_without_server(stage),
+                _TOLD if way.stuck else _SETTLED,
+                "hadb said that the node cannot take over, and it has, or it does not answer",
                 POLL,
             )
     lab.verb("power", stage.active, "on")
     stage.writer.wait_writing(time.monotonic(), COLD_START)
+
+
+def _is_without_server(stage: Stage) -> bool:
+    """Return whether the passive node answers and runs no server. One that is stuck is fenced meanwhile, and boots."""
+    try:
+        return not stage.server_runs(stage.passive)
+    except LabError:
+        return False
 
 
 @contextmanager
