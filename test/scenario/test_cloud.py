@@ -72,6 +72,8 @@ def test_each_of_3000_pooled_connections_is_closed_or_reset(pair, event):
 
 @pytest.fixture(scope="module")
 def cloud(pair):
+    # After a power cut the node is in the cluster before its minion is up, and the cloud begins with hadb.deploy.
+    pair.wait_minions()
     with plane.running(pair, results.BUILD / "cloud", print) as running:
         yield running
 
