@@ -101,9 +101,17 @@ CAUSES: Mapping[str, str] = {
     "data directory full": "volume of the database was full",
     "active out of memory": "no memory left",
     **dict.fromkeys(("power cut under young connections", "power cut behind a firewall", "power cut behind nat"), _POWER),
-    **dict.fromkeys(("unseen, holders of the volume", "unseen, the redo log is moved away", "unseen, the binlogs are removed"), _MOVED),
+    **dict.fromkeys(("unseen, holders of the volume", "unseen, the redo log is moved away", "unseen, the binlogs are removed",
+                     "unseen, copy of the mount, switchover", "unseen, read-only lun on the passive"), "hadb.switchover"),
+    "unseen, copy of the mount, standby": _MOVED,
     **dict.fromkeys(("unseen, all disks lost, active is dc", "unseen, all disks lost, passive is dc"), f"lacked its LUNs|{_PATHS}"),
-    "unseen, ptrace forbidden": _NOTHING,
+    # Each of them reboots a node.
+    **dict.fromkeys(("unseen, ptrace forbidden", "unseen, copy of the mount, reboot", "unseen, boot before the switch"), _SHUT),
+    "move while the client network is down": "lost the client network",
+    "virtual address taken by a third machine": "another host",
+    "reservations, split without bmcs": f"{_HEARTBEAT}|{_BMC}",
+    "sbd and quorum device, array pauses": "storage stalled",
+    **dict.fromkeys(("sbd and quorum device, split without bmcs", "sbd and quorum device, plug pulled"), "poison pill"),
     "server refuses to start": "refused its configuration",
 }  # fmt: skip
 

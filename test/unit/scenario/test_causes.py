@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import pytest
 from scenario import causes
+from scenario.faults import faults_sbd
 from scenario.faults.scenarios import BY_NAME
 
 
-def test_every_cause_is_that_of_a_scenario() -> None:
-    assert sorted(causes.CAUSES.keys() - BY_NAME.keys()) == []
+def test_each_scenario_has_a_cause_and_each_cause_a_scenario() -> None:
+    asked = {*BY_NAME, *(one.name for one in faults_sbd.SCENARIOS)}
+    assert set(causes.CAUSES) == {name for name in asked if not name.startswith("unfit,")}
 
 
 @pytest.mark.parametrize(
