@@ -118,6 +118,9 @@ class Session:
 
     def extended(self, state: str, extend: Callable[[Lab], None]) -> Lab:
         """Return the lab with a whole cluster that ``extend`` has given something more, such as SBD."""
+        if self.state == state:
+            # The test before may have ended with a node's boot.
+            self.settled(state)
         return self._whole(state, self.converged, extend)
 
     def touched(self) -> None:

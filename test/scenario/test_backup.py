@@ -208,6 +208,7 @@ def _glance_to_restore(site: Lab, directory: Path):
 
 def _undo_as_the_status_says(site: Lab) -> None:
     home_of(site)
+    site.wait_minions()
     _wait_status(site, "the restore of glance has not finished")
     (words,) = re.findall("`salt-run hadb.restore (.*?)`", site.runner("status")["cluster"])
     assert "Restored" in site.runner("restore", *words.split())["result"]
@@ -442,6 +443,7 @@ def _rows(lab: Lab) -> str:
 
 
 def _restore(lab: Lab, *words: str) -> str:
+    lab.wait_minions()
     done = lab.runner("restore", "replace=True", *words)
     print(done)
     assert "downtime" in done and "warnings" not in done, done

@@ -147,6 +147,7 @@ def test_the_drill_names_a_watchdog_that_does_not_fire(with_sbd: Lab, session: S
             "so SBD cannot be trusted; it was fenced instead" in with_sbd.runner("drill", "yes=True")["error"]
         )
         wait_whole(with_sbd)
+        with_sbd.wait_minions()
         assert "has soft_noboot" in with_sbd.runner("verify")["warnings"]
     finally:
         wait_whole(with_sbd)
