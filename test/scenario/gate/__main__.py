@@ -56,7 +56,7 @@ def _run_within(names: Sequence[str], seconds: float) -> list[tries.Try]:
         if ran and time.monotonic() + expected > end:
             continue
         if lacking := run.lacking(_BY_NAME[name]):
-            print(f"\n== {name} cannot run without {lacking}: see docs/development.md")
+            print(f"\n== {name} cannot run: {lacking}; see docs/development.md")
             continue
         print(f"\n== {name}, about {clock(expected)}", flush=True)
         ran.append(run.try_once(_BY_NAME[name]))

@@ -24,8 +24,16 @@ _CLEARED = ("SITE", "DISTRO", "SALT", "PYTEST_ADDOPTS", "HADB_RELEASE", "HADB_SC
 
 
 def lacking(shard: Shard) -> str:
-    """Return a program that a shard needs and this machine lacks, if any."""
-    return next((one for one in (str(_pytest_of(shard)), *shard.programs) if not shutil.which(one)), "")
+    """Return why this machine cannot run a shard; nothing if it can."""
+    if not _pytest_of(shard).exists():
+        return f"there is no {_pytest_of(shard)}"
+    for command in shard.needs:
+        argv = command.split()
+        if not shutil.which(argv[0]):
+            return f"{argv[0]} is not installed"
+        if subprocess.run(argv, cwd=CHECKOUT, capture_output=True, check=False).returncode:
+            return f"`{command}` fails"
+    return ""
 
 
 def _pytest_of(shard: Shard) -> Path:

@@ -47,8 +47,8 @@ class Shard:
         Without ``FROM_SNAPSHOT``, its lab starts with blank nodes.
     venv
         Its folder in the cache.
-    programs
-        What it needs on the PATH that `make` does not install.
+    needs
+        Commands that succeed where the programs are installed that `make` does not install.
     """
 
     name: str
@@ -57,7 +57,7 @@ class Shard:
     environment: Mapping[str, str] = field(default_factory=dict)
     options: tuple[str, ...] = ()
     venv: str = "venv"
-    programs: tuple[str, ...] = ()
+    needs: tuple[str, ...] = ()
 
     @property
     def arguments(self) -> list[str]:
@@ -120,6 +120,7 @@ _BACKUP_VOLUME = _in(
     "the_runbooks_step_gets_a_full_volume_going_again",
 )
 _SHARED_MASTER = ("test/orchestration/test_shared_master.py", "test/orchestration/test_edited_pillar.py")
+_MYSQL_8 = ("micromamba --version",)
 _NEWEST = released.COMMITS[-1]
 _HALF = len(faults_unfit.SCENARIOS) // 2
 
@@ -154,14 +155,15 @@ SHARDS = (
     _built("growth", _in("growth")),
     Shard("from-nothing", (*_FROM_OFF_SITE, *_in("package"))),
     Shard("stock-salt", _in("stock_salt")),
-    Shard("kitchen", _in("kitchen"), programs=("bundle",)),
+    Shard("kitchen", _in("kitchen"), needs=("bundle check",)),
     Shard("clusters", _in("clusters")),
     Shard("adopt", _in("adopt")),
     Shard(
         "upgrade", (*_upgrades(_NEWEST), *_in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"))
     ),
-    Shard("upgrade-mysql", _upgrades(_NEWEST), environment={"SITE": "mysql84"}, programs=("micromamba",)),
-    Shard("upgrade-older", _upgrades(*released.COMMITS[:-1])),
+    Shard("upgrade-mysql", _upgrades(_NEWEST), environment={"SITE": "mysql84"}, needs=_MYSQL_8),
+    Shard("upgrade-older", _upgrades(*released.COMMITS[len(released.BEFORE_1_0) : -1])),
+    Shard("upgrade-oldest", _upgrades(*released.BEFORE_1_0)),
     Shard("upgrade-sbd", _in("upgrade", "the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored")),
     Shard(
         "upgrade-debian12",
@@ -171,8 +173,13 @@ SHARDS = (
     Shard("orchestration", ("test/orchestration",), _SHARED_MASTER),
     Shard("shared-master", _SHARED_MASTER),
     Shard("salt-3006", ("test/orchestration",), venv="venv-3006"),
-    Shard("tools", ("test/tool",), options=("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed")),
-    Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed")),
+    Shard(
+        "tools",
+        ("test/tool",),
+        options=("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed"),
+        needs=_MYSQL_8,
+    ),
+    Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed"), needs=_MYSQL_8),
 )
 
 

@@ -100,6 +100,17 @@ def test_a_shard_that_tests_nothing_has_failed(suite, text):
     assert suite.make("--shards", "a") == (1, ["a"])
 
 
+@pytest.mark.parametrize(
+    ("command", "said"), [("false", "`false` fails"), ("absent-tool check", "absent-tool is not installed")]
+)
+def test_a_shard_without_its_programs_stays_without_a_result(suite, capsys, command, said):
+    gate._BY_NAME["a"] = replace(gate._BY_NAME["a"], needs=(command,))
+    assert suite.make() == (1, ["b"])
+    assert f"a cannot run: {said}" in capsys.readouterr().out
+    gate._BY_NAME["a"] = replace(gate._BY_NAME["a"], needs=("true",))
+    assert suite.make() == (0, ["a"])
+
+
 def test_a_result_of_an_earlier_release_stays_until_there_is_another_and_does_not_count(tmp_path):
     file, old = tmp_path / "faults.jsonl", replace(TRY, release="0.9")
     for one in (old, replace(old, shard="b"), TRY):
