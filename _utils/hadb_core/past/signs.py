@@ -114,6 +114,9 @@ _RULES = (
     ("corosync", r"link: host: \d+ link: (\d+) is down", "{node} lost heartbeat link {1}"),
     ("pacemaker-controld", rf"Requesting local execution of stop operation for {SERVER} on ",
      "somebody moved, stopped or restarted the database"),
+    # The server keeps one connection for root, so the agent's query need not fail. This explains no move.
+    ("pacemaker-attrd", r"Setting hadb-service\[(\S+)\].* -> \[connections-full\] all (\d+)",
+     "all {2} connections of the server on {1} were in use: new clients got 'Too many connections'"),
 )  # fmt: skip
 _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
 

@@ -78,6 +78,9 @@ def test_a_long_recovery_is_no_calm() -> None:
     assert [told(one) for one in known] == ["db2 -> db1, 890 s: db2 had no power"]
 
 
+FULL = "[connections-full] all 12 connections are in use; `SHOW PROCESSLIST` on the active node shows who holds them"
+
+
 @pytest.mark.parametrize(
     ("speaker", "text", "cause"),
     [
@@ -87,6 +90,9 @@ def test_a_long_recovery_is_no_calm() -> None:
         ("pacemaker-attrd", " notice: Setting hadb-fitness[db2] in instance_attributes: fit -> LUN 360014051 cannot be read; `multipath -ll` there",
          "db2 had lost every path to a LUN, or its storage stalled"),
         ("pacemaker-attrd", " notice: Setting hadb-fitness[db2] in instance_attributes: (unset) -> fit", None),
+        ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: ok -> {FULL}",
+         "all 12 connections of the server on db2 were in use: new clients got 'Too many connections'"),
+        ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: {FULL} -> ok", None),
         ("kernel", "Aborting journal on device dm-2-8.", "db1 could not write to its disk (dm-2)"),
         ("filesystem(db-fs)", "writing to /srv/db failed", "db1 could not write to its disk (/srv/db)"),
         ("filesystem(db-fs)", "/srv/db is read-only", "/srv/db on db1 became read-only"),
