@@ -129,7 +129,8 @@ SHARDS = (
     Shard("secrets", _in("security")),
     _built("downtimes", (*_played(_DOWNTIMES), *_NOTHING_LEFT)),
     _of_faults("server", faults_database.SCENARIOS, faults_serving.SCENARIOS, faults_port.SCENARIOS),
-    _of_faults("nodes", faults_node.SCENARIOS, faults_cluster.SCENARIOS, faults_takeover.SCENARIOS),
+    _of_faults("nodes", faults_node.SCENARIOS, faults_takeover.SCENARIOS),
+    _of_faults("pacemaker", faults_cluster.SCENARIOS),
     _of_faults("storage", faults_storage.SCENARIOS, faults_patience.SCENARIOS, faults_address.SCENARIOS),
     _of_faults(
         "network",
