@@ -62,7 +62,7 @@ CAUSES: Mapping[str, str] = {
                     "root filesystem of .* was full"),
     **dict.fromkeys(("second server started on the passive", "active without processor time", "volume taken by hand on the passive",
                      "active frozen for a moment", "forged packets at corosync", "clock of the active jumps", "array slow",
-                     "array hangs for a moment", "formula applied from two terminals", "pillar changed", "another lun mounted from its map", "formula interrupted",
+                     "formula applied from two terminals", "pillar changed", "another lun mounted from its map", "formula interrupted",
                      "virtual address leaves the pillar", "passwords changed by the pillar",
                      "pacemakerd of the active stopped", "long packets of a heartbeat cable lost"), _NOTHING),
     **dict.fromkeys(("clients of the active lost", "carrier of the active lost", "link of the active flaps",
@@ -86,6 +86,8 @@ CAUSES: Mapping[str, str] = {
     "holder of the port killed": _MOVED,
     "target lost while clients wait at it": f"{_MOVED}|{_POWER}",
     "server overloaded": f"overloaded|{_NOTHING}",
+    # The monitor reports a stall from its seventh second on.
+    "array hangs for a moment": f"storage stalled|{_NOTHING}",
     "commits stand still": "commits stalled",
     "crash loop without a peer": _KILLED,
     "one storage path of the active lost": "lost a path",

@@ -61,6 +61,8 @@ FENCE_REQUEST = r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)"
 POISON_PILL = r"^(\S+) has a poison pill; waiting (\d+) s"
 OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
 """What the monitor notes when its node's clients lose the service, and have it back."""
+# The attribute lists all of the monitor's findings, so others may come first.
+_FINDING = r"Setting hadb-service\[(\S+)\].* -> .*"
 _RULES = (
     (HADB, COMMAND, "{1}: {2}"),
     ("pacemaker-fenced", FENCE_REQUEST, "somebody had {1} fenced"),
@@ -114,8 +116,10 @@ _RULES = (
     ("corosync", r"link: host: \d+ link: (\d+) is down", "{node} lost heartbeat link {1}"),
     ("pacemaker-controld", rf"Requesting local execution of stop operation for {SERVER} on ",
      "somebody moved, stopped or restarted the database"),
-    # The server keeps one connection for root, so the agent's query need not fail. This explains no move.
-    ("pacemaker-attrd", r"Setting hadb-service\[(\S+)\].* -> \[connections-full\] all (\d+)",
+    # Clients fail while no resource does: the server keeps one connection for the agent. These two explain no move.
+    ("pacemaker-attrd", rf"{_FINDING}\[vip-conflict\] (another host \S+) answers for the VIP ([^;\s]+)",
+     "{2} answered for the VIP {3}, so clients may have reached it instead of {1}"),
+    ("pacemaker-attrd", rf"{_FINDING}\[connections-full\] all (\d+)",
      "all {2} connections of the server on {1} were in use: new clients got 'Too many connections'"),
 )  # fmt: skip
 _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
