@@ -1,4 +1,4 @@
-"""Print time and source address of each ARP broadcast from one MAC address: ``count_arp.py CARD MAC SECONDS``.
+"""Print time, source and target of each ARP broadcast from one MAC address: ``count_arp.py CARD MAC SECONDS``.
 
 It runs on a machine of the lab, with the standard library alone.
 """
@@ -11,7 +11,7 @@ import time
 
 _ARP = 0x0806
 _SO_TIMESTAMP = 29
-_SOURCE = slice(14, 18)
+_SOURCE, _TARGET = slice(14, 18), slice(24, 28)
 
 
 def main(card: str, mac: str, seconds: str) -> None:
@@ -26,7 +26,7 @@ def main(card: str, mac: str, seconds: str) -> None:
             packet, ((_, _, stamp),), _, (_, _, kind, _, sender) = link.recvmsg(128, 64)
             if kind == socket.PACKET_BROADCAST and sender.hex(":") == mac:
                 whole, micro = struct.unpack("ll", stamp)
-                print(whole + micro / 1e6, socket.inet_ntoa(packet[_SOURCE]))
+                print(whole + micro / 1e6, socket.inet_ntoa(packet[_SOURCE]), socket.inet_ntoa(packet[_TARGET]))
 
 
 if __name__ == "__main__":

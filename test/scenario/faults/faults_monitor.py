@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import NamedTuple
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -22,7 +23,7 @@ from scenario.faults import count_arp
 from scenario.faults.faults import CALM, DEVICES, PIDS, strike
 from scenario.faults.faults_network import lose_clients
 from scenario.faults.faults_patience import ridden_out
-from scenario.lab import ARRAY_CARD, Lab
+from scenario.lab import ARRAY_CARD, ROUTER, Lab
 from scenario.scenario import FAILOVER, Scenario
 from scenario.stage import Stage, clean_up
 from scenario.wait import until
@@ -68,7 +69,7 @@ def plant_socket(stage: Stage) -> None:
     bind = f"import socket; socket.socket(socket.AF_UNIX).bind('{socket}')"
     lab.ask(stage.passive, f"python3 -c {shlex.quote(bind)}")
     try:
-        sources = {source for _, source in _arp_of(stage, stage.passive, 15)}
+        sources = {packet.source for packet in _arp_of(stage, stage.passive, 15)}
         assert sources and sources.isdisjoint(lab.addresses), sources
         assert status(stage, stage.active).startswith("OK: ")
     finally:
@@ -76,7 +77,7 @@ def plant_socket(stage: Stage) -> None:
 
 
 def count_announcements(stage: Stage) -> None:
-    """After a switchover the new node announces its VIPs, with at most five ARP packets a second."""
+    """After a switchover the new node announces its VIPs, and hadb sends at most five ARP packets a second."""
     lab = stage.lab
     lab.ask(stage.active, f"crm node standby {stage.active}")
     try:
@@ -84,20 +85,32 @@ def count_announcements(stage: Stage) -> None:
         stage.wait_home(stage.passive)
     finally:
         lab.ask(stage.active, f"crm node online {stage.active}")
-    assert {source for _, source in sent} >= set(lab.addresses), sent
-    most = max(sum(began <= at < began + 0.95 for at, _ in sent) for began, _ in sent)
+    assert {packet.source for packet in sent} >= set(lab.addresses), sent
+    # The kernel resolves the router once, to answer the first client. On the wire that looks like a reminder.
+    kernels = [one for one in sent if one.source in lab.addresses and one.target == ROUTER]
+    most = min(_most_in_a_second([packet for packet in sent if packet is not one]) for one in kernels)
     assert most <= _MOST_ARP, sent
 
 
-def _arp_of(stage: Stage, node: str, seconds: int) -> list[tuple[float, str]]:
-    """Return time and source address of a node's ARP broadcasts, as a third machine hears them."""
+class _Arp(NamedTuple):
+    at: float
+    source: str
+    target: str
+
+
+def _most_in_a_second(sent: list[_Arp]) -> int:
+    return max(sum(first.at <= packet.at < first.at + 0.95 for packet in sent) for first in sent)
+
+
+def _arp_of(stage: Stage, node: str, seconds: int) -> list[_Arp]:
+    """Return a node's ARP broadcasts, as a third machine hears them."""
     lab = stage.lab
     mac = lab.ask(node, f"cat /sys/class/net/{lab.vip['interface']}/address").stdout.strip()
     program = shlex.quote(Path(count_arp.__file__).read_text(encoding="utf-8"))
     heard = lab.ask(
         lab.array, f"python3 -c {program} {ARRAY_CARD} {mac} {seconds}", timeout=seconds + 30
     ).stdout
-    return [(float(at), source) for at, source in map(str.split, heard.splitlines())]
+    return [_Arp(float(at), source, target) for at, source, target in map(str.split, heard.splitlines())]
 
 
 def drop_port(stage: Stage) -> None:
