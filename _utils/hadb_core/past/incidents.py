@@ -137,6 +137,8 @@ def _event(line: Said) -> Event | None:
         return Event(line.at, outages.BOOTED, line.node)
     if re.search(signs.STALL, line.text):
         return Event(line.at, outages.STALLED, line.node)
+    if lacked := re.search(signs.LACKED, line.text):
+        return Event(line.at - int(lacked[2]) + notices.TOLD, outages.UNSERVED, lacked[1])
     return outages.event(line.at, line.text)
 
 
@@ -231,6 +233,7 @@ def _is_news(one: Said, group: Sequence[Said], away: Sequence[Outage]) -> bool:
 def _outages_of(group: Sequence[Said], away: Sequence[Outage]) -> list[Outage]:
     """Return the outages that began during these lines. The monitor reports one some seconds after it began."""
     reported = {line.at - notices.TOLD for line in group if re.search(signs.OUTAGE, line.text)}
+    reported |= {line.at - int(lacked[2]) for line in group if (lacked := re.search(signs.LACKED, line.text))}
     return [one for one in away if one.at in reported or group[0].at <= one.at <= group[-1].at]
 
 

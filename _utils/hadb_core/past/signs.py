@@ -61,6 +61,8 @@ FENCE_REQUEST = r"Client stonith_admin\S* wants to fence \(\w+\) (\S+)"
 POISON_PILL = r"^(\S+) has a poison pill; waiting (\d+) s"
 OUTAGE = r"Setting hadb-outage\[(\S+)\].* -> "
 """What the monitor notes when its node's clients lose the service, and have it back."""
+LACKED = r"^(\S+) has lacked its LUNs for (\d+) s"
+"""What the monitor notes for a peer whose system disk hangs, and which has noted nothing itself."""
 # The attribute lists all of the monitor's findings, so others may come first.
 _FINDING = r"Setting hadb-service\[(\S+)\].* -> .*"
 _RULES = (
@@ -72,8 +74,7 @@ _RULES = (
      "{node} had no memory left, so its kernel killed the server"),
     # The next attempt finds the node off, though it had power when it failed.
     ("pacemaker-fenced", r"fence_hadb: (BMC \S+ took the command 'power off'.+?)(?: \]|$)", "fencing had failed: {1}"),
-    ("hadb-monitor", r"^(\S+) has lacked its LUNs for (\d+) s",
-     "{1} had lacked its LUNs for {2} s, and reset itself because its Pacemaker did not act"),
+    ("hadb-monitor", LACKED, "{1} had lacked its LUNs for {2} s, and reset itself because its Pacemaker did not act"),
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stopped responding: frozen, panicked, rebooting, or off the network"),

@@ -46,6 +46,19 @@ def test_one_incident_is_made_of_what_both_nodes_say() -> None:
     assert len(journal(one)) == len(one.said) <= 61
 
 
+def test_the_outage_of_a_node_that_has_reset_itself_begins_with_its_stall() -> None:
+    said = [
+        (50.182, "pacemaker-attrd", " notice: Setting hadb-outage[db2] in instance_attributes: (unset) -> storage-stalled"),
+        (50.193, "hadb-monitor", "db2 has lacked its LUNs for 33 s: it may reset itself"),
+        (51.941, "hadb-monitor", "db2 has lacked its LUNs for 34 s: it may reset itself"),
+        (52.002, "pacemaker-controld", " notice: Node db2 state is now lost"),
+        (57.340, "pacemaker-controld", " notice: Peer db2 was terminated (reboot) by db1 on behalf of pacemaker-controld.1183@db1: OK"),
+        (60.564, "pacemaker-controld", " notice: Result of start operation for db-server on db1: OK"),
+    ]  # fmt: skip
+    (one,) = incidents(Said(1799055420 + at, "db1", speaker, text) for at, speaker, text in said)
+    assert told(one).startswith("db2 -> db1, 43.4 s, db2 fenced: db2 had lacked its LUNs for 33 s")
+
+
 def test_a_picture_has_a_column_for_each_node_and_shows_the_outage() -> None:
     said = frozen()
     (one,) = incidents([*said, Said(said[-1].at, "db1", "multipathd", "sda: mark as failed")])
