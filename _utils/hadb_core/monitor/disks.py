@@ -20,6 +20,7 @@ from hadb_core.process import directly, run
 
 # Ends the wait of hadb's resource agents, for I/O that hangs on paths which look alive.
 GIVEN_UP = Path(AGENT_STATE, "storage-given-up")
+REMEDY = "`multipath -ll` there, then the array, the switches, the cables and the zoning"
 _INTERVAL = 1  # s
 _COMMAND_TIMEOUT = 30  # s, SD_TIMEOUT of Linux
 _LIVING_PATH = re.compile(r" \d+:\d+ A ")
@@ -50,8 +51,7 @@ class Disks:
         """Yield the first LUN that has not answered for long."""
         for lun, since in self._unanswered.copy().items():
             if self._node.now - since >= TOLD:
-                remedy = "`multipath -ll` there, then the array, the switches, the cables and the zoning"
-                yield finding("storage-stalled", f"LUN {lun} cannot be read", remedy)
+                yield finding("storage-stalled", f"LUN {lun} cannot be read", REMEDY)
                 return
 
     def run(self) -> None:

@@ -2,7 +2,7 @@
 
 The peer keeps those that the list on the volume does not have yet. Both nodes send from the port that they receive on,
 so a stateful firewall takes the other's datagrams for replies. A rebooted node gets its connections back.
-The two words of ``last_resort`` travel the same way.
+The words of ``last_resort`` and ``peer_stall`` travel the same way.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _HEADER, _VERSION = struct.Struct("!5sdd"), b"hadb1"
 # Takes the place of the version, before entries whose SYN has come while the sender lacked the VIP.
 _UNANSWERED = b"hadb-"
 # These take the place of the version, before two numbers of their own. A monitor that does not know them drops them.
-REQUEST, CONSENT = b"hadb?", b"hadb!"
+REQUEST, CONSENT, STALL = b"hadb?", b"hadb!", b"hadb."
 _ENTRY = struct.Struct("!16sH16sH")
 _IN_A_DATAGRAM = 32  # entries, for IPv6's smallest MTU
 _REST = 0.001  # s after each turn, so that a flood leaves the monitor's other threads their time
@@ -59,7 +59,7 @@ class Relay:
     saved_at, heard_at
         When the list on the volume was made, 0 unless this node keeps it; when the peer last sent anything.
     told
-        For :data:`REQUEST` and :data:`CONSENT`, the numbers of one that the peer has sent and nobody has taken.
+        For each word, the numbers of one that the peer has sent and nobody has taken.
     """
 
     def __init__(
@@ -71,7 +71,7 @@ class Relay:
     ) -> None:
         self.unanswered = Syns()
         self.saved_at, self.heard_at = 0.0, -math.inf
-        self.told = {word: queue.Queue[tuple[float, float]](1) for word in (REQUEST, CONSENT)}
+        self.told = {word: queue.Queue[tuple[float, float]](1) for word in (REQUEST, CONSENT, STALL)}
         self._vips, self._keep = vips, keep
         self._wanted = [
             (nic, str(own), str(peer), int(port)) for nic, (own, peer, port) in zip(nics, links, strict=False)
@@ -93,7 +93,7 @@ class Relay:
         return list(map(_connection, young))
 
     def tell(self, word: bytes, first: float, second: float) -> None:
-        """Send :data:`REQUEST` or :data:`CONSENT`."""
+        """Send :data:`REQUEST`, :data:`CONSENT` or :data:`STALL`."""
         self._send_datagram(_HEADER.pack(word, first, second))
 
     def run(self) -> None:

@@ -18,6 +18,7 @@ from hadb_core.monitor.disks import Disks
 from hadb_core.monitor.fail_counts import FailCounts, follow_fence_devices
 from hadb_core.monitor.last_resort import LastResort
 from hadb_core.monitor.peer import PeerReader
+from hadb_core.monitor.peer_stall import PeerStall
 from hadb_core.monitor.release import LunRelease
 from hadb_core.monitor.schedule import Schedule
 from hadb_core.monitor.server import Server
@@ -46,6 +47,7 @@ class Monitor:
         self._fence_test = fencing.FenceTest(here)
         self._release = LunRelease(here, self._disks)
         self._last_resort = LastResort(here, self._disks, self._clients.relay)
+        self._peer_stall = PeerStall(here, self._disks, self._clients.relay)
         self._fail_counts = FailCounts(here)
         self._outage = ""
         self._acted_at = self._published_at = here.now
@@ -71,6 +73,7 @@ class Monitor:
             self._node.tick()
             if self._node.now - min(self._acted_at, self._published_at) > _STUCK:
                 sys.exit(f"an action or a report has not ended within {_STUCK} s")
+            self._peer_stall.look()
             self._last_resort.look()
 
     def _report(self) -> None:
@@ -100,6 +103,7 @@ class Monitor:
                 notices.FILES: here.notes.file_digests,
                 notices.HEALTH: health,
                 notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",
+                notices.PEER_STALL: notices.written(self._peer_stall.finding()),
             }
         )
         outage = next((one.code for one in found if table.severity(one.code) == DOWN), "")

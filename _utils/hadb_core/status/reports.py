@@ -17,6 +17,9 @@ _LONG_TOKEN = 4000  # ms; below it a silent node is given up about as soon as th
 def of_active(run_all: RunAll, node: str) -> list[Finding]:
     """Return what the active node finds wrong with the service and its backups."""
     found = _of_monitor(run_all, node)
+    if Path(notices.OF_SERVICE).exists() and all(one.code != "storage-stalled" for one in found):
+        # Only this node's own attribute: the other node's may be as old as the report that it is to correct.
+        found += notices.read(asked(run_all, notices.PEER_STALL))
     if service_settings.of_backups():
         said = asked(run_all, notices.BACKUP, node)
         found += notices.read(said) if said else [notices.NO_ARCHIVER]

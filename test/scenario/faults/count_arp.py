@@ -26,7 +26,7 @@ def main(card: str, mac: str, seconds: str) -> None:
             packet, ((_, _, stamp),), _, (_, _, kind, _, sender) = link.recvmsg(128, 64)
             if kind == socket.PACKET_BROADCAST and sender.hex(":") == mac:
                 whole, micro = struct.unpack("ll", stamp)
-                print(whole + micro / 1e6, socket.inet_ntoa(packet[_SOURCE]), socket.inet_ntoa(packet[_TARGET]))
+                print(whole + micro / 1e6, *(socket.inet_ntoa(packet[part]) for part in (_SOURCE, _TARGET)))
 
 
 if __name__ == "__main__":

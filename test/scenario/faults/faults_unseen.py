@@ -149,6 +149,9 @@ def lose_all_disks(stage: Stage, dc: str) -> None:
     _elect(stage, stage.node(dc))
     wait_ok(stage)
     lab.ask(node, "mkdir -p /var/lib/prometheus/node-exporter; sync; fsfreeze --freeze /")
+    # The node's attribute manager stands still at its next line of log, so its monitor cannot report the stall.
+    lab.ask(stage.passive, "attrd_updater --private --name lab-news --update 1")
+    lab.ask(stage.passive, "attrd_updater --private --name lab-news --delete")
     for network in _PATHS:
         lab.verb("cut", network, node)
     try:
@@ -158,6 +161,8 @@ def lose_all_disks(stage: Stage, dc: str) -> None:
         if not stage.server_runs(stage.passive):
             lab.verb("power", node, "reset")
     stage.wait_fenced(node)
+    # Only the node's own journal says that the database had started there.
+    lab.wait_minions([node])
     last = lab.runner("history", "days=0.01")["history"][-1]
     assert f"{node} had lacked its LUNs" in last, last
 

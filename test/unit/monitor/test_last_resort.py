@@ -10,7 +10,9 @@ import pytest
 
 from hadb_core.checks import heartbeat
 from hadb_core.monitor import last_resort, relay
-from hadb_core.monitor.relay import CONSENT, REQUEST
+from hadb_core.monitor.peer_stall import PeerStall
+from hadb_core.monitor.relay import CONSENT, REQUEST, STALL
+from hadb_core.notices import TOLD
 from hadb_core.past import signs
 
 DUE = 18 + last_resort.PACEMAKERS_TURN
@@ -23,11 +25,13 @@ class Side:
         self.relay = relay.Relay([], [], [])
         self.relay._links = {"own": link}
         self.resort = last_resort.LastResort(node, self.disks, self.relay)
+        self.stall = PeerStall(node, self.disks, self.relay)
 
     def tick(self, is_stalled):
         self.node.now += 1
         self.disks.stalled = self.disks.stalled + 1 if is_stalled else 0
         self.relay._receive(self.link)
+        self.stall.look()
         self.resort.look()
         if not self.relay.told[REQUEST].empty():
             self.resort.answer(*self.relay.told[REQUEST].get())
@@ -61,6 +65,21 @@ def test_the_node_resets_itself_once_pacemaker_has_had_its_turn(pair, cluster, c
     assert "--name hadb-outage --update storage-stalled --node db1" in cluster.changes[0]
     said = signs.Said(0, "db2", "hadb-monitor", capsys.readouterr().out)
     assert signs.read(said).cause.startswith(f"db1 had lacked its LUNs for {DUE} s, and reset itself")
+
+
+def test_the_peer_knows_of_a_stall_for_as_long_as_it_lasts(pair):
+    pair.resets_within(TOLD - 1)
+    assert not pair.db2.stall.finding()
+    pair.resets_within(1)
+    assert pair.db2.stall.finding().found == "db1 cannot read its LUNs"
+    pair.resets_within(3, db1_stalls=False)
+    assert not pair.db2.stall.finding()
+
+
+def test_a_stall_of_the_passive_node_is_no_outage_whatever_it_says(pair):
+    pair.db2.relay.tell(STALL, 0, 0)
+    pair.resets_within(1, db1_stalls=False)
+    assert not pair.db1.stall.finding()
 
 
 def test_a_pause_that_the_peer_has_shared_is_waited_for(pair):

@@ -20,6 +20,7 @@ from hadb_core.pacemaker.cib_status import status
 Real = Callable[[str], str]
 SIMULATE = ["crm_simulate", "--simulate"]
 FITNESS = ["attrd_updater", "--query", "--name", "hadb-fitness", "--node", "db2"]
+PEER_STALL = [*FITNESS[:3], "hadb-peer-stall"]
 
 
 def test_pacemaker_is_asked_what_becomes_of_the_loss(
@@ -71,6 +72,7 @@ def test_what_either_nodes_monitor_tells_counts_and_so_does_its_silence(
     commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, out='value="fit"')
     for name, value in {"db2": "ok", "db1": "ok", node: said}.items():
         commands.expect([*FITNESS[:3], "hadb-service", "--node", name], out=f'value="{value}"')
+    commands.expect(PEER_STALL, out='value="ok"')
     foreseen = module.takeover()
     finding, *others = foreseen["findings"]
     # Neither node has published its health in the captured CIB, which a mere warning does not hide.
@@ -80,6 +82,21 @@ def test_what_either_nodes_monitor_tells_counts_and_so_does_its_silence(
         node,
         code,
         severity,
+    )
+
+
+def test_a_stall_counts_that_the_active_node_could_only_tell_its_peer(
+    module, commands, real, monkeypatch, tmp_path
+) -> None:
+    (tmp_path / "settings").write_text('{"backup": {}}')
+    monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path / "settings"))
+    commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(QUERY, out=real("cib-running"))
+    commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, out='value="fit"')
+    for name in ("db2", "db1"):
+        commands.expect([*FITNESS[:3], "hadb-service", "--node", name], out='value="ok"')
+    commands.expect(PEER_STALL, out='value="[storage-stalled] db1 cannot read its LUNs; look"')
+    assert module.headline().startswith(
+        "DOWN: database on db1, but clients are not served: db1 cannot read its LUNs; look"
     )
 
 
