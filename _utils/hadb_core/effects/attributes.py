@@ -14,7 +14,8 @@ _TIMEOUT = 10  # s
 
 def asked(run_all: RunAll, name: str, node: str = "") -> str:
     """Return an attribute of a node, by default of this one; ``""`` where it is absent."""
-    return notices.value(_query(run_all, name, ["--node", node] if node else []))
+    # Without a node, Pacemaker 2.1 answers for all nodes. 3.0 asks for "localhost" by itself.
+    return notices.value(_query(run_all, name, ["--node", node or "localhost"]))
 
 
 def by_node(run_all: RunAll, name: str) -> dict[str, str]:

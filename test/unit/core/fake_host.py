@@ -209,7 +209,9 @@ class Host:
         def after(option, default=""):
             return argv[argv.index(option) + 1] if option in argv else default
 
-        name, hosts = after("--name"), ("db1", "db2") if "--all" in argv else [after("--node", self.name)]
+        name, node = after("--name"), after("--node", "" if "--query" in argv else "localhost")
+        # Pacemaker 2.1 answers a query without a node for all nodes.
+        hosts = [self.name if node == "localhost" else node] if node else ("db1", "db2")
         if "--query" not in argv:
             self.attributes[name, hosts[0]] = after("--update")
         values = ((host, self.attributes.get((name, host))) for host in hosts)

@@ -42,7 +42,7 @@ from hadb_core.checks import (
     table,
 )
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
-from hadb_core.effects import watchdog
+from hadb_core.effects import attributes, watchdog
 from hadb_core.findings import finding
 from hadb_core.monitor import fencing, release, schedule
 from hadb_core.port import instance
@@ -276,6 +276,11 @@ def test_an_idle_node_starts_few_programs(monkeypatch, tmp_path, is_active):
         {"vgs": 1, "multipathd": 10} if is_active else {"vgs": 10, "multipathd": 10, "corosync-cmapctl": 10}
     )
     assert {name: programs.count(name) for name in programs} == expected
+
+
+def test_a_node_does_not_take_its_peers_attribute_for_its_own(passive):
+    passive.attributes |= {(notices.FITNESS, "db1"): "the peer's", (notices.FITNESS, "db2"): "its own"}
+    assert attributes.asked(passive.run_all, notices.FITNESS) == "its own"
 
 
 def test_the_server_is_asked_under_another_name_and_again_only_after_a_change(passive):

@@ -48,7 +48,7 @@ class Cluster:
 
     def __call__(self, argv, **_):
         if argv[:2] == ["attrd_updater", "--query"]:
-            value = self.attributes.get((argv[3], argv[5] if argv[4:] else "db1"))
+            value = self.attributes.get((argv[3], argv[5].replace("localhost", "db1")))
             return {"retcode": 0, "stdout": f'value="{value}"'} if value else {"retcode": 6}
         if argv[0] in ("attrd_updater", "fence_hadb"):
             self.changes.append(" ".join(argv))

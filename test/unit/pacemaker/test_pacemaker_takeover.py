@@ -20,7 +20,7 @@ from hadb_core.pacemaker.cib_status import status
 Real = Callable[[str], str]
 SIMULATE = ["crm_simulate", "--simulate"]
 FITNESS = ["attrd_updater", "--query", "--name", "hadb-fitness", "--node", "db2"]
-PEER_STALL = [*FITNESS[:3], "hadb-peer-stall"]
+PEER_STALL = [*FITNESS[:3], "hadb-peer-stall", "--node", "localhost"]
 
 
 def test_pacemaker_is_asked_what_becomes_of_the_loss(
