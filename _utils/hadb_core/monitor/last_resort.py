@@ -7,7 +7,6 @@ fenced. It asks its peer by the relay, which judges the same conditions as ``rel
 from __future__ import annotations
 
 import contextlib
-import queue
 import time
 from pathlib import Path
 
@@ -36,7 +35,7 @@ class LastResort:
 
     def look(self) -> None:
         """Reset this node if that is due and its peer agrees. This touches no disk and starts no program."""
-        node, consent = self._node, self._consent()
+        node, consent = self._node, self._relay.heard(CONSENT)
         if self._disks.stalled >= TOLD or not node.in_cluster:
             self._lacked_luns_at = node.now
         if not self._is_hopeless():
@@ -46,7 +45,7 @@ class LastResort:
         elif node.now - self._hopeless_since >= PACEMAKERS_TURN:
             self._asking_since = self._asking_since or time.monotonic()
             # A consent names the request that it answers, so that one from an earlier stall counts for nothing.
-            if consent is not None and self._asking_since <= consent <= time.monotonic():
+            if consent is not None and self._asking_since <= consent[0] <= time.monotonic():
                 _reset(
                     f"only this node has lost its LUNs, and it was not fenced: leaving the database to {node.other}"
                 )
@@ -75,12 +74,6 @@ class LastResort:
 
     def _has_had_luns(self, seconds: float) -> bool:
         return self._node.now - self._lacked_luns_at >= seconds >= TOLD
-
-    def _consent(self) -> float | None:
-        try:
-            return self._relay.told[CONSENT].get_nowait()[0]
-        except queue.Empty:
-            return None
 
     def _is_hopeless(self) -> bool:
         after = self._node.failover_after

@@ -5,9 +5,7 @@ Where its system disk hangs too, Pacemaker takes no attribute there, and the pee
 
 from __future__ import annotations
 
-import contextlib
 import math
-import queue
 
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor.disks import REMEDY, Disks
@@ -29,8 +27,7 @@ class PeerStall:
         """Tell and listen once. This touches no disk and starts no program."""
         if self._disks.stalled >= TOLD and self._node.has_volume():
             self._relay.tell(STALL, 0, 0)
-        with contextlib.suppress(queue.Empty):
-            self._relay.told[STALL].get_nowait()
+        if self._relay.heard(STALL):
             self._heard_at = self._node.now
 
     def finding(self) -> Finding | None:

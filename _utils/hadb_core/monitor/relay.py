@@ -96,6 +96,13 @@ class Relay:
         """Send :data:`REQUEST`, :data:`CONSENT` or :data:`STALL`."""
         self._send_datagram(_HEADER.pack(word, first, second))
 
+    def heard(self, word: bytes) -> tuple[float, float] | None:
+        """Take the numbers of a word that the peer has sent, without waiting for one."""
+        try:
+            return self.told[word].get_nowait()
+        except queue.Empty:
+            return None
+
     def run(self) -> None:
         """Work for ever."""
         families = {tap.ARRIVING_IPV6 if ":" in vip else tap.ARRIVING_IPV4 for vip in self._vips}

@@ -138,6 +138,7 @@ def _event(line: Said) -> Event | None:
     if re.search(signs.STALL, line.text):
         return Event(line.at, outages.STALLED, line.node)
     if lacked := re.search(signs.LACKED, line.text):
+        # Dated when the stalled node's own monitor would have reported it.
         return Event(line.at - int(lacked[2]) + notices.TOLD, outages.UNSERVED, lacked[1])
     return outages.event(line.at, line.text)
 
