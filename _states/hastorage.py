@@ -64,12 +64,6 @@ def multipath_configured(name, luns, settings, cluster_name=""):
 
     def plan():
         key = _key(cluster_name, shared) if cluster_name else ""
-        nodes = __salt__["halvm.nodes"]()
-        others = multipath_config.others(nodes, wwids)
-        if others:
-            # Not by their WWIDs, which fails for one that cannot be read.
-            found = [lun for lun in __salt__["halvm.luns"]() if lun["wwid"] in others]
-            multipath_config.check_left_out(multipath_config.left_out(nodes, wwids, found), found)
         steps, remarks = _multipath_conf_steps(multipath_config.render(shared, settings, key), shared)
         # On a blank node the package starts and enables it.
         if salt.utils.path.which("multipathd") and not (
@@ -84,10 +78,23 @@ def multipath_configured(name, luns, settings, cluster_name=""):
                  {"wwid": lun["wwid"]}, each="wwid")
             for lun in seen if not lun["multipath"] or (steps and lun["multipath"] != lun["wwid"])
         ]
+        # Only before a change: after it, multipathd removes maps in the background, and those cannot be read.
+        if steps:
+            _check_left_out(wwids)
         unseen = sorted(set(shared) - {lun["wwid"] for lun in seen})
         return Plan(tuple(steps), (*remarks, *(f"this node does not see LUN {wwid}" for wwid in unseen)))
 
     return _converge(name, plan, "The shared LUNs have their multipath maps")
+
+
+def _check_left_out(wwids: list[str]) -> None:
+    """Refuse to take the map from a LUN that this host uses."""
+    nodes = __salt__["halvm.nodes"]()
+    others = multipath_config.others(nodes, wwids)
+    if others:
+        # Not by their WWIDs, which fails for one that cannot be read.
+        found = [lun for lun in __salt__["halvm.luns"]() if lun["wwid"] in others]
+        multipath_config.check_left_out(multipath_config.left_out(nodes, wwids, found), found)
 
 
 def _multipath_conf_steps(content: str, shared: list[str]) -> tuple[list[Step], list[str]]:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 import salt.utils.path
-from storage_shapes import ONE, World, partitioned, volume
+from storage_shapes import ONE, TWO, World, nodes, partitioned, volume
 
 from hadb_core import MANAGED
 from hadb_core.resources import CIB_FILE
@@ -148,6 +148,22 @@ def test_multipathd_learns_this_nodes_key_where_luns_are_reserved(monkeypatch):
 def test_a_lun_that_this_node_does_not_see_is_a_remark_so_that_the_node_can_be_kept_right_without_it():
     ret = Host([]).states().multipath_configured("x", LUNS, SETTINGS)
     assert ret["result"] and f"does not see LUN {ONE}" in ret["comment"]
+
+
+@pytest.mark.parametrize("is_unreadable_before", [False, True])
+def test_a_lun_may_leave_if_it_is_seen_empty_before_multipathd_takes_its_map_away(is_unreadable_before):
+    def old_lun():
+        unreadable = {"partitions": [], "error": "/dev/dm-0 cannot be read: No such device or address"}
+        return [partitioned() | (unreadable if host.done or is_unreadable_before else {})]
+
+    host = Host([])
+    states = host.states()
+    states.__salt__.update({"halvm.nodes": lambda: nodes("nodes-mounted.json"), "halvm.luns": old_lun})
+    ret = states.multipath_configured("x", [{"wwid": TWO}], SETTINGS)
+    if is_unreadable_before:
+        assert (ret["result"], host.done) == (False, []) and f"this host uses {ONE}" in ret["comment"]
+    else:
+        assert (ret["result"], host.done) == (True, ["/etc/multipath.conf"]), ret["comment"]
 
 
 @pytest.mark.parametrize("is_built", [False, True])
