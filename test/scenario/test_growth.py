@@ -101,6 +101,9 @@ def _move(stage: Stage) -> None:
     with saying(lab, {_LUNS: [{"wwid": SPARE}]}):
         _run(lab, "hadb.orch")
         assert changed(_run(lab, "hadb.orch")) == {}
+    for node in lab.nodes:
+        maps = lab.ask(node, "dmsetup ls").stdout
+        assert SPARE in maps and old["wwid"] not in maps, maps
     # Minions are told of the pillar, so both have to run until then.
     power_off_active(stage)
 
