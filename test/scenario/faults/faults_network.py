@@ -117,13 +117,14 @@ def lose_all_clients(stage: Stage) -> None:
 
 
 def take_address(stage: Stage) -> None:
-    """A third machine takes a virtual address and announces it: clients go astray, and ``hadb.check`` names the machine."""
+    """A third machine takes a virtual address and announces it: clients go astray, and the check and the status name it."""
     lab, address = stage.lab, stage.lab.vip["address"]
     # Whoever asks from now on has a neighbour's entry that the announcement changes; without one, two answers would race.
     lab.ask(stage.passive, f"ping -n -q -c 1 -W 2 {address}")
     lab.ask(lab.array, f"ip address add {address}/32 dev {ARRAY_CARD} && {announcing(ARRAY_CARD, address)}")
     with stage.own_work():
         told = lab.verb("salt-run", "hadb.check", check=False)
+        stage.wait_told(f"answers for the VIP {address}")
     said = told.stdout + told.stderr
     assert told.returncode != 0 and f"nobody else at {address}" in said, said
     free_addresses(lab)

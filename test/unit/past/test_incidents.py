@@ -92,7 +92,7 @@ def test_a_long_recovery_is_no_calm() -> None:
 
 
 FULL = "[connections-full] all 12 connections are in use; `SHOW PROCESSLIST` on the active node shows who holds them"
-RIVAL = "[vip-conflict] another host (52:54:00:14:00:20) answers for the VIP 10.20.0.50; remove the address from that host"
+RIVAL = "[vip-conflict] another host (52:54:00:00:02:00) answers for the VIP 10.20.0.50; remove the address from that host"
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ RIVAL = "[vip-conflict] another host (52:54:00:14:00:20) answers for the VIP 10.
          "all 12 connections of the server on db2 were in use: new clients got 'Too many connections'"),
         ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: {FULL} -> ok", None),
         ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: {FULL} -> {FULL} {RIVAL}",
-         "another host (52:54:00:14:00:20) answered for the VIP 10.20.0.50, so clients may have reached it instead of db2"),
+         "another host (52:54:00:00:02:00) answered for the VIP 10.20.0.50, so clients may have reached it instead of db2"),
         ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: {FULL} {RIVAL} -> ok", None),
         ("kernel", "Aborting journal on device dm-2-8.", "db1 could not write to its disk (dm-2)"),
         ("filesystem(db-fs)", "writing to /srv/db failed", "db1 could not write to its disk (/srv/db)"),
