@@ -53,7 +53,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
         ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
-        ``offsite``, ``feature_set``, ``switchover``, ``top``.
+        ``offsite``, ``feature_set``, ``switchover``, ``top``, ``clock``.
     pillar
         What counts besides the minion's own for this job, as for ``state.apply``.
 
@@ -370,6 +370,7 @@ def _switchover(settings: Settings) -> dict[str, Any]:
 
 _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "system": _system,
+    "clock": lambda settings: time.time(),
     "luns": _luns,
     "volume": _volume,
     "bmc": _bmc,

@@ -15,7 +15,7 @@ import salt.fileserver
 import hadb_clusters
 from hadb_core.errors import MasterDown, Refused
 from hadb_core.findings import MINION, SILENT, Finding
-from hadb_core.orch import first_look, remote
+from hadb_core.orch import first_look, preflight, remote
 from hadb_core.pillar import document as documents
 
 __virtualname__ = "hadb_master"
@@ -116,6 +116,7 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
     A node that cannot tell has the one topic ``minion``: ``{"error": why, "remedy": what to do}``, with the ``code``
     ``minion-silent`` where no answer came. One whose function fails may only have older modules, or none: it gets the
     master's, and is asked again. A node with an older pillar gets the master's too, unless that is invalid.
+    Clocks that seem to differ are read again, on both nodes at once.
 
     CLI Example:
 
@@ -147,6 +148,8 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
         second = ask("hadb.facts", [topics], given, nodes=again, quick=quick)
         answered["found"].update(second["found"])
         answered["failed"] = {**answered["failed"], **second["failed"]}
+    if preflight.clock_gap(answered["found"]) > preflight.MAX_SKEW:
+        _read_clocks_together(answered["found"], given)
     failed = {
         node: {
             MINION: {
@@ -209,6 +212,19 @@ def older() -> str:
     if __opts__.get("__role") != "master":
         return ""
     return first_look.older(__salt__["hadb.version"](_code((*_KINDS, "runners")))["outdated"], _environment())
+
+
+def _read_clocks_together(known: Mapping[str, Any], given: Mapping[str, Any] | None) -> None:
+    """Replace the nodes' times by two that were read within a known span.
+
+    A minion that is busy, or had to be synced first, reads its clock many seconds after the other.
+    """
+    began = time.monotonic()
+    answers = ask("hadb.facts", [["clock"]], given)["found"]
+    span = time.monotonic() - began
+    if answers.keys() == known.keys():
+        for node, answer in answers.items():
+            known[node]["system"] |= {"time": answer["clock"], "time_read_within": span}
 
 
 def _after_other_states(minions: Collection[str], function: str, **how: Any) -> dict[str, Any]:

@@ -25,7 +25,7 @@ from hadb_core.storage.storage_plan import staying
 Document = Mapping[str, Any]
 Facts = Mapping[str, Mapping[str, Any]]
 
-# Clock skew that confuses nobody reading two logs side by side; the clocks are read within about a second.
+# Clock skew that confuses nobody reading two logs side by side.
 MAX_SKEW = 10.0
 # First releases with the fixes for the 2025 master and minion holes (CVE-2025-22236 and others,
 # CVE-2025-62349); the 3007 line is no longer maintained since 2026-07-31.
@@ -227,14 +227,21 @@ def _releases(document: Document, facts: Facts) -> Iterator[Finding]:
             yield Finding(node, "packages", "", f"hadb does not know the package names of Ubuntu {release}", remedy)
 
 
+def clock_gap(facts: Facts) -> float:
+    """Return by how many seconds the readings of the nodes' clocks differ. A node that was late to read adds to that."""
+    times = [system["time"] for _, system in _systems(facts) if "time" in system]
+    return float(max(times) - min(times)) if times else 0.0
+
+
 def _clocks(document: Document, facts: Facts) -> Iterator[Finding]:
-    times = {node: system["time"] for node, system in _systems(facts)}
-    if times and max(times.values()) - min(times.values()) > MAX_SKEW:
+    gap = clock_gap(facts)
+    lateness = max((system.get("time_read_within", 0.0) for _, system in _systems(facts)), default=0.0)
+    if gap - lateness > MAX_SKEW:
         yield Finding(
             "cluster",
             "clocks",
             f"clocks at most {MAX_SKEW:.0f} s apart",
-            f"{max(times.values()) - min(times.values()):.0f} s",
+            f"{gap:.0f} s",
             "make both nodes follow the same time server",
         )
 

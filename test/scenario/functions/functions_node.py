@@ -20,6 +20,7 @@ _TOPICS = [
     "clients",
     "reservations",
     "configuration",
+    "clock",
 ]
 _OTHER = "lab-only-other"
 

@@ -5,14 +5,16 @@ from __future__ import annotations
 import inspect
 
 import pytest
+from facts import system
 from fake_master import GOOD, KINDS, OTHER, RIVAL, SILENT, FakeMaster, both, synced
 from inline_snapshot import snapshot
 from salt.client import LocalClient
 
 from hadb_core.errors import Refused
+from hadb_core.orch import preflight
 from hadb_core.pillar.document import digest
 from refusal import refused
-from support import load
+from support import load, own_clock
 
 SYNC = ["state.show_top", *(f"saltutil.sync_{kind}" for kind in KINDS)]
 MISSING = {"ret": "'hadb.facts' is not available.", "retcode": 254}
@@ -130,6 +132,32 @@ def test_a_node_with_an_older_pillar_gets_the_masters_and_is_asked_again():
         ("hadb.facts", ["db2"]),
     ]
     assert master.asked[1][2]["kwarg"] == {"wait": True}
+
+
+@pytest.mark.parametrize(
+    ("second_reading", "seconds", "skews"),
+    [
+        pytest.param({"clock": 2000.2}, 1, [], id="late once"),
+        pytest.param({"clock": 2024.0}, 25, [], id="late again"),
+        pytest.param({"clock": 2012.0}, 1, ["12 s"], id="wrong"),
+        pytest.param({"clock": 2084.0}, 25, ["84 s"], id="late and wrong"),
+        pytest.param(SILENT, 45, ["30 s"], id="not read again"),
+    ],
+)
+def test_a_late_answer_is_not_taken_for_a_wrong_clock(monkeypatch, second_reading, seconds, skews):
+    master = FakeMaster()
+    known = {node: {"system": system(node)} for node in ("db1", "db2")}
+    known["db2"]["system"]["time"] += 30
+    master.answers["hadb_facts"] = [known, {"db1": {"clock": 2000.0}, "db2": second_reading}]
+    own_clock(monkeypatch, master.module, monotonic=lambda: seconds * master.questions.count("hadb.facts"))
+    found = preflight.lasting(master.settings, master.module.facts(["system"]))
+    assert [one.found for one in found] == skews
+
+
+def test_clocks_that_agree_are_read_once():
+    master = FakeMaster(hadb_facts=both({"system": {"time": 1000.0}}))
+    master.module.facts(["system"])
+    assert master.questions == ["hadb.facts"]
 
 
 def test_an_invalid_pillar_stays_on_the_master():

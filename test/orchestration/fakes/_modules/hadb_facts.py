@@ -24,7 +24,7 @@ def facts(topics, pillar=None):
     built = any(place.glob("done/* hadb.cluster"))
     known = json.loads((place / f"{'built' if built else 'blank'}.json").read_text())[__opts__["id"]]
     known["system"].update(time=time.time(), salt=salt.version.__version__, digest=documents.digest(settings))
-    known |= {"sbd": __salt__["sbd.status"](settings), "offsite": ""}
+    known |= {"sbd": __salt__["sbd.status"](settings), "offsite": "", "clock": time.time()}
     if "top" in topics:
         known["top"] = list(__salt__["state.show_top"](queue=False, concurrent=True))
     if built:
