@@ -149,7 +149,7 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
         answered["found"].update(second["found"])
         answered["failed"] = {**answered["failed"], **second["failed"]}
     if preflight.clock_gap(answered["found"]) > preflight.MAX_SKEW:
-        _read_clocks_together(answered["found"], given)
+        answered["found"] = _with_clocks_read_again(answered["found"])
     failed = {
         node: {
             MINION: {
@@ -214,17 +214,20 @@ def older() -> str:
     return first_look.older(__salt__["hadb.version"](_code((*_KINDS, "runners")))["outdated"], _environment())
 
 
-def _read_clocks_together(known: Mapping[str, Any], given: Mapping[str, Any] | None) -> None:
-    """Replace the nodes' times by two that were read within a known span.
+def _with_clocks_read_again(known: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the facts with times that were read within a known span; of a node that fails this time, only why.
 
     A minion that is busy, or had to be synced first, reads its clock many seconds after the other.
     """
     began = time.monotonic()
-    answers = ask("hadb.facts", [["clock"]], given)["found"]
+    answers = facts(["clock"])
     span = time.monotonic() - began
-    if answers.keys() == known.keys():
-        for node, answer in answers.items():
-            known[node]["system"] |= {"time": answer["clock"], "time_read_within": span}
+    renewed = dict(answers)
+    for node, answer in answers.items():
+        if MINION not in answer:
+            system = known[node]["system"] | {"time": answer["clock"], "time_read_within": span}
+            renewed[node] = known[node] | {"system": system}
+    return renewed
 
 
 def _after_other_states(minions: Collection[str], function: str, **how: Any) -> dict[str, Any]:

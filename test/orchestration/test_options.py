@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import json
+import os
 import shutil
+import signal
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 import yaml
 from installed import Installed
+from scenario.wait import until
+
+from hadb_core.orch.preflight import MAX_SKEW
 
 pytestmark = [pytest.mark.faults, pytest.mark.skipif(not shutil.which("gpg"), reason="needs gpg")]
 
@@ -56,6 +63,20 @@ def test_a_dry_run_changes_nothing_and_a_run_what_it_reports(site):
     assert "77" not in json.dumps(site.type("salt db1 hadb.document")["database"]["settings"])
     assert site.type(f"salt db2 match.pillar hadb:nodes:db1:bmc:password:{_SECRET}")
     assert site.type("salt-run hadb.deploy db1")["changed"] == []
+
+
+def test_a_minion_that_starts_its_job_late_has_no_wrong_clock(site):
+    late = site.minions["db2"].pid
+    with site.bus() as bus, concurrent.futures.ThreadPoolExecutor() as beside:
+        os.kill(late, signal.SIGSTOP)
+        try:
+            verified = beside.submit(site.run, "hadb.verify", "db1")
+            first = bus.next("salt/job/*/ret/db1", lambda job: job["fun"] == "hadb.facts")
+            read_at = first["return"]["system"]["time"]
+            until(lambda: time.time() > read_at + MAX_SKEW + 2, 60, "the time did not pass")
+        finally:
+            os.kill(late, signal.SIGCONT)
+    assert verified.result().data["nodes"] == "proven"
 
 
 def test_a_cluster_name_that_the_master_cannot_know_is_refused_with_the_option(site):

@@ -141,7 +141,6 @@ def test_a_node_with_an_older_pillar_gets_the_masters_and_is_asked_again():
         pytest.param({"clock": 2024.0}, 25, [], id="late again"),
         pytest.param({"clock": 2012.0}, 1, ["12 s"], id="wrong"),
         pytest.param({"clock": 2084.0}, 25, ["84 s"], id="late and wrong"),
-        pytest.param(SILENT, 45, ["30 s"], id="not read again"),
     ],
 )
 def test_a_late_answer_is_not_taken_for_a_wrong_clock(monkeypatch, second_reading, seconds, skews):
@@ -152,6 +151,13 @@ def test_a_late_answer_is_not_taken_for_a_wrong_clock(monkeypatch, second_readin
     own_clock(monkeypatch, master.module, monotonic=lambda: seconds * master.questions.count("hadb.facts"))
     found = preflight.lasting(master.settings, master.module.facts(["system"]))
     assert [one.found for one in found] == skews
+
+
+def test_a_minion_that_is_late_and_then_silent_is_reported_as_silent():
+    late = {"db1": {"system": {"time": 1000.0}}, "db2": {"system": {"time": 1030.0}}}
+    master = FakeMaster(hadb_facts=[late, {"db1": {"clock": 1031.0}, "db2": SILENT}])
+    known = master.module.facts(["system"])
+    assert known["db2"]["minion"]["code"] == "minion-silent" and preflight.clock_gap(known) == 0
 
 
 def test_clocks_that_agree_are_read_once():
