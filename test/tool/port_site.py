@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ctypes
 import json
-import shlex
 import signal
 import socket
 import subprocess
@@ -45,7 +44,7 @@ class Site:
         for announcer in ("send_arp", "send_ua"):
             (db.run / "bin" / announcer).write_text("#!/bin/sh\n")
             (db.run / "bin" / announcer).chmod(0o755)
-        _measure(db)
+        measured.count_agents(db.run / "bin")
         db.environment = {"HADB_CODE": "/mnt/_utils", "HADB_AGENT_HELPERS": "/run/bin"}
         self.configure(bind_address="*", max_connections=100)
 
@@ -92,15 +91,6 @@ class Site:
     def warnings(self) -> str:
         log = self.db.run / "logger"
         return log.read_text() if log.exists() else ""
-
-
-def _measure(db: Database) -> None:
-    """Where coverage is asked for, count what the agents start. A launch becomes another program, and saves nothing."""
-    if (python := measured.python()) != ["python3"]:
-        real = shlex.join(python).replace(" python3 ", " /usr/bin/python3 ")
-        counted = f'case $4 in hold | leave | stop) shift; exec {real} "$@" ;; esac'
-        (db.run / "bin/python3").write_text(f'#!/bin/sh\n{counted}\nexec /usr/bin/python3 "$@"\n')
-        (db.run / "bin/python3").chmod(0o755)
 
 
 @contextmanager

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import measured
 import pytest
 from agent_chroot import (
     AGENTS,
@@ -22,6 +23,8 @@ from agent_chroot import (
     wait_until,
 )
 
+from documents import ROOT
+
 pytestmark = pytest.mark.timed
 
 
@@ -33,7 +36,8 @@ class Mounted(Agents):
         subprocess.run(["mkfs.ext4", "-q", self.device], check=True)
         super().__init__("trixie", directory, ProcessSpace())
         self.environment["HADB_LIB"] = str(AGENTS)
-        self.environment["HADB_CODE"] = str(AGENTS.parents[2] / "_utils")
+        self.environment["HADB_CODE"] = str(ROOT / "_utils")
+        measured.count_agents(self.bin, ROOT)
         self.mount_point = directory / "dbmnt"
         self.parameters = {"device": self.device, "directory": str(self.mount_point), "fstype": "ext4"}
 
