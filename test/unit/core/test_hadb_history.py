@@ -2,22 +2,17 @@
 
 from __future__ import annotations
 
-import json
 import xml.etree.ElementTree as ElementTree
 
 import pytest
 from fake_master import SILENT, both, healthy
+from frozen_journals import frozen
 
-from documents import ROOT
 from support import load
 
 
 def said(node):
-    lines = (ROOT / f"test/unit/scenario/fixtures/frozen/{node}.jsonl").read_text().splitlines()
-    return [
-        [int(one["__REALTIME_TIMESTAMP"]) / 1e6, str(one.get("SYSLOG_IDENTIFIER")), str(one.get("MESSAGE"))]
-        for one in (json.loads(line) for line in lines if "__REALTIME_TIMESTAMP" in line)
-    ]
+    return [[one.at, one.speaker, one.text] for one in frozen() if one.node == node]
 
 
 @pytest.fixture

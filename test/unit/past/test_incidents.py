@@ -2,33 +2,15 @@
 
 from __future__ import annotations
 
-import json
 import xml.etree.ElementTree as ElementTree
-from pathlib import Path
 
 import pytest
+from frozen_journals import frozen
 from inline_snapshot import snapshot
 
 from hadb_core.past import picture
 from hadb_core.past.incidents import Incident, incidents, journal, line
 from hadb_core.past.signs import BEGINS, Said, read
-
-FROZEN = Path(__file__).resolve().parents[1] / "scenario/fixtures/frozen"
-
-
-def frozen() -> list[Said]:
-    """Return both journals of a scenario in which db1 was frozen, and fenced."""
-    entries = [
-        (node, json.loads(text))
-        for node in ("db1", "db2")
-        for text in (FROZEN / f"{node}.jsonl").open()
-        if "{" in text
-    ]
-    return [
-        Said(int(entry["__REALTIME_TIMESTAMP"]) / 1e6, node, str(entry.get("SYSLOG_IDENTIFIER")), str(entry.get("MESSAGE")))
-        for node, entry in entries
-        if "__REALTIME_TIMESTAMP" in entry
-    ]  # fmt: skip
 
 
 def told(one: Incident) -> str:
