@@ -119,9 +119,14 @@ def _seconds(some: Sequence[float]) -> str:
 
 
 def _counts() -> Iterator[tuple[str, str]]:
-    yield "`make faults`", Report([one.name for one in SHARDS], tries.read(), product="").summary()
+    yield "`make faults`", faults(tries.read())
     runs = chaos_record.read(chaos_record.KEPT)
     yield "`make chaos`", _chaos(runs[-1]) if runs else "No run is kept."
+
+
+def faults(tried: Sequence[tries.Try]) -> str:
+    """Return the counts of the release that was tried last. A version that has just begun has none."""
+    return Report([one.name for one in SHARDS], tried, product="", release=tried[-1].release).summary()
 
 
 def _chaos(run: chaos_record.Record) -> str:

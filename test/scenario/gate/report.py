@@ -15,14 +15,16 @@ _LONGEST_CELL = 200
 
 
 class Report:
-    """The tries of some shards, seen from the product with the hash ``product``."""
+    """The tries of some shards, seen from the product with the hash ``product`` and counted for ``release``."""
 
-    def __init__(self, shards: Sequence[str], tries: Sequence[Try], product: str) -> None:
-        self._shards, self._product = shards, product
+    def __init__(
+        self, shards: Sequence[str], tries: Sequence[Try], product: str, release: str = RELEASE
+    ) -> None:
+        self._shards, self._product, self._release = shards, product, release
         self._tries = [one for one in tries if one.shard in shards]
         self._last = results(self._tries)
-        self._own = results(one for one in self._tries if one.release == RELEASE)
-        self._failed_tries = [one for one in self._tries if one.failures and one.release == RELEASE]
+        self._own = results(one for one in self._tries if one.release == release)
+        self._failed_tries = [one for one in self._tries if one.failures and one.release == release]
 
     def scenarios(self) -> list[Result]:
         """Return those of each shard's last result."""
@@ -44,8 +46,8 @@ class Report:
         passed = [one for one in self._own.values() if not one.failures]
         played = [scenario for one in passed for scenario in one.scenarios]
         return (
-            f"{len(passed)} of {len(self._shards)} shards have passed on {RELEASE}, with {len(played)} scenarios and "
-            f"{sum(one.writes for one in played):,} acknowledged writes. Versions of the code: "
+            f"{len(passed)} of {len(self._shards)} shards have passed on {self._release}, with {len(played)} "
+            f"scenarios and {sum(one.writes for one in played):,} acknowledged writes. Versions of the code: "
             f"{len({one.product for one in passed})}. Tries that failed: {len(self._failed_tries)}."
         )
 
@@ -75,7 +77,7 @@ class Report:
         return "\n\n".join(filter(None, parts))
 
     def _row(self, name: str) -> Sequence[object]:
-        tries = sum(one.shard == name and one.release == RELEASE for one in self._tries)
+        tries = sum(one.shard == name and one.release == self._release for one in self._tries)
         if not (last := self._last.get(name)):
             return name, "none", "", "", tries
         is_due = bool(due([name], self._tries, self._product))
