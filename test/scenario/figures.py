@@ -1,6 +1,6 @@
 """``python -m scenario.figures``: what ``make reliability`` runs.
 
-Writes test/results/reliability.md from the tries of `make faults`, and from the last `make controls` and `make chaos`, whose
+Writes test/results/reliability.md from the tries of `make faults`, and from `make controls` and `make chaos`, whose
 results it keeps beside the page. What was not run since the build directory was made keeps the figures that it has.
 """
 
@@ -17,6 +17,7 @@ from pages import filled, table
 
 from scenario import product
 from scenario.chaos import chaos_record
+from scenario.controls.controls import CONTROLS
 from scenario.gate import tries
 from scenario.gate.report import Report
 from scenario.gate.shards import SHARDS
@@ -36,12 +37,12 @@ def fill_faults(page: Path = PAGE) -> None:
 def controls(path: Path) -> str:
     """Return the figures of `make controls` from its results. Raises FileNotFoundError when there are none."""
     played = json.loads(path.read_text(encoding="utf-8"))
-    rows = [(one["broken"], one["catcher"], one["verdict"]) for one in played]
+    rows = [(one["broken"], one["catcher"], one["verdict"], one["commit"]) for one in played]
     caught = sum(one["verdict"] == "caught" for one in played)
     return "\n".join([
         _origin(path, (one["commit"] for one in played)),
         f"{caught} of {len(played)} were caught, in {clock(sum(one['took'] for one in played))}.", "",
-        table(("broken", "by", "verdict"), rows),
+        table(("broken", "by", "verdict", "code"), rows),
     ])  # fmt: skip
 
 
@@ -80,11 +81,23 @@ def fill(build: Path = BUILD, page: Path = PAGE, kept: Path = KEPT) -> list[str]
         except FileNotFoundError:
             continue
         rows = json.loads(path.read_text(encoding="utf-8"))
-        _keep([one for one in rows[:-1] if name != "chaos" or one.get("release") == RELEASE] + rows[-1:], known, path)
+        _keep(_of_this_release(rows) if name == "chaos" else _last_of_each_control(rows, known), known, path)
         text = filled(text, name, part(known))
         done.append(name)
     page.write_text(text, encoding="utf-8")
     return done
+
+
+def _of_this_release(runs: list[Any]) -> list[Any]:
+    """Return this release's runs of chaos, and the last run in any case."""
+    return [one for one in runs[:-1] if one.get("release") == RELEASE] + runs[-1:]
+
+
+def _last_of_each_control(played: list[Any], kept: Path) -> list[Any]:
+    """Return each control's last outcome, so that a replay of one keeps those of the others."""
+    earlier = json.loads(kept.read_text(encoding="utf-8")) if kept.exists() else []
+    last = {one["name"]: one for one in [*earlier, *played]}
+    return [last[one.name] for one in CONTROLS if one.name in last]
 
 
 def _keep(rows: list[Any], kept: Path, source: Path) -> None:

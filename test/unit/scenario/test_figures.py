@@ -33,9 +33,23 @@ def test_controls_and_chaos_are_told(tmp_path: Path) -> None:
     assert figures.fill(tmp_path, page, tmp_path) == ["controls", "chaos"]
     text = page.read_text(encoding="utf-8")
     assert "Code abc1234, " in text and "Code v1, v2, " in text
-    assert "1 of 1 were caught" in text and "| stonith-enabled is false | active powered off | caught |" in text
+    assert "1 of 1 were caught" in text and "| stonith-enabled is false | active powered off | caught | abc1234 |" in text
     assert "2 of 200 steps, seed 1, 1 of 73 fault cases" in text and "2 passed, 0 failed, 0 unknown" in text
     assert "with 20 acknowledged writes; the longest outage of a client was 2 s" in text
+
+
+def test_a_replay_of_one_control_keeps_the_outcomes_of_the_others(tmp_path: Path) -> None:
+    def after(commit, verdicts):
+        outcomes = [control.Outcome(name, "fencing", name, "a scenario", "", verdict, "", commit=commit) for name, verdict in verdicts.items()]
+        control.write(outcomes, tmp_path / "controls")
+        figures.fill(tmp_path, page, tmp_path)
+        return page.read_text(encoding="utf-8")
+
+    page = tmp_path / "reliability.md"
+    page.write_text(PAGE, encoding="utf-8")
+    assert "1 of 2 were caught" in after("v1", {"fencing-off": control.MISSED, "cipher-zero": control.CAUGHT})
+    text = after("v2", {"fencing-off": control.CAUGHT})
+    assert "2 of 2 were caught" in text and "| cipher-zero | a scenario | caught | v1 |" in text
 
 
 def test_nothing_measured_leaves_the_page_alone(tmp_path: Path) -> None:
