@@ -107,7 +107,13 @@ def pillar_says(path: str, value: Any) -> Break:
 
 agent_lies = program(_AGENT, LYING_AGENT.format(kept=f"{_AGENT}.kept"), keep_as=f"{_AGENT}.kept")
 believes_silence = on(BOTH, f"sed -i 's/ || heard=filtered$//' {_AGENT}; ! grep -q 'heard=filtered$' {_AGENT}")
-bmc_of_another_machine = program("/usr/lib/hadb/ipmitool", OTHER_MACHINE)
+_believes_the_bmc = on(BOTH, f"sed -i 's/^outlives_bmc() {{$/& return 1/' {_AGENT}; grep -qF '{{ return 1' {_AGENT}")
+
+
+def bmc_of_another_machine(stage: Stage) -> None:
+    """The BMCs are another machine's, and the fence agent does not look whether its target still serves."""
+    program("/usr/lib/hadb/ipmitool", OTHER_MACHINE)(stage)
+    _believes_the_bmc(stage)
 
 
 def bmc_has_another_password(stage: Stage) -> None:

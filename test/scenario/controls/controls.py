@@ -32,7 +32,7 @@ CONTROLS = (
             r"^I4: BMCs cut the power of none; expected db\d$", node.agent_lies),
     Control("no-reservation", "fencing", "the volume is not reserved, and a node that was fenced alive goes on",
             "bmc lies about a frozen active", r"^I2: .* both held mount$", node.reserves_nothing),
-    Control("bmc-of-another-machine", "fencing", "what answers at the BMCs' addresses is a machine that is off",
+    Control("bmc-of-another-machine", "fencing", "the BMCs are those of a machine that is off, and the fence agent believes them",
             "both heartbeat cables cut", r"^I2: .* both held mount$", node.bmc_of_another_machine),
     Control("no-head-start", "fencing", "head_start is 0 in both fencing devices, the BMCs need 4 s",
             "both heartbeat cables cut", r"^I4: BMCs cut the power of db1, db2; expected db\d$", node.no_head_start),
