@@ -67,7 +67,7 @@ CONTROLS = (
     Control("dead-array-waited-for", "storage", "no_path_retry is queue, and no monitor writes or asks anything",
             "all storage paths of the active lost", r"^I6: no answer for \d+\.\d s; the budget is [\d.]+ s$",
             node.nothing_looks_at_the_array),
-    Control("start-without-an-end", "storage", "the server's start goes on when its disk is lost",
+    Control("start-without-an-end", "storage", "the server's start goes on when its disk is lost, and hadb-monitor is stopped",
             "array lost while the server starts", r"^I6: no answer for \d+\.\d s; the budget is [\d.]+ s$",
             node.waits_for_a_lost_disk),
     Control("filesystem-error", "storage", "the filesystem has met an error", "one heartbeat cable cut",
