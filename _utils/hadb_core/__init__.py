@@ -13,7 +13,7 @@ if sys.version_info < (3, 10):  # noqa: UP036
     raise ImportError("hadb needs Python 3.10 or newer")
 
 # The one place for it. After a change `make docs` writes it into FORMULA and hadb/release.jinja.
-VERSION = "1.3.0"
+VERSION = "1.4.0.dev0"
 # What the resource agents remember between two actions; agent.sh has the same path.
 AGENT_STATE = "/run/hadb/agents"
 # How each file begins that hadb writes in the place of a package's.

@@ -17,7 +17,7 @@ from scenario.lab import CHECKOUT
 BEFORE_1_0 = ("90c44c6", "1c51678")
 BEFORE_1_1 = (*BEFORE_1_0, "0859e13")
 BEFORE_1_2 = (*BEFORE_1_1, "aa3cc832")
-COMMITS = (*BEFORE_1_2, "93bbbd37")  # the last one is 1.2.0
+COMMITS = (*BEFORE_1_2, "93bbbd37", "e1c597b7")  # the last two are 1.2.0 and 1.3.0
 # The lab's front end pushes the formula of this folder instead of its own.
 _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_*")
