@@ -5,12 +5,11 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
-import re
 from collections.abc import Iterator, Mapping, MutableMapping
 from typing import Any
 
 from hadb_core.errors import Invalid
-from hadb_core.pillar import derived, readers
+from hadb_core.pillar import derived, readers, secret_faults
 from hadb_core.pillar.plain import plain
 from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_kinds import Schema
@@ -117,7 +116,7 @@ def redacted(value: Any, schema: Schema = SCHEMA) -> Any:
 def placeholders(value: Any, schema: Schema = SCHEMA, path: str = "hadb") -> list[str]:
     """Return the keys of the secrets that are still as the examples have them."""
     if schema.get("secret"):
-        return [path] if re.match(r"change[-_ ]?me", str(value), re.IGNORECASE) else []
+        return [path] if secret_faults.is_example(str(value)) else []
     known, others = schema.get("properties", {}), schema.get("additionalProperties") or {}
     items = value.items() if isinstance(value, Mapping) else ()
     return [one for key, item in items for one in placeholders(item, known.get(key, others), f"{path}:{key}")]

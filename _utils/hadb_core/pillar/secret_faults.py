@@ -15,6 +15,15 @@ def is_reference(value: str) -> bool:
     return value.lstrip().startswith((*_ENCRYPTED, *_ADDRESSES))
 
 
+def is_example(password: str) -> bool:
+    """Return whether a password is one of the manual's, which everybody knows.
+
+    >>> is_example("change-me-nova"), is_example("CHANGE_ME"), is_example("exchange-menu")
+    (True, True, False)
+    """
+    return bool(re.match(r"change[-_ ]?me", password, re.IGNORECASE))
+
+
 def cause(value: Any, key: str, meaning: str) -> str:
     """Return what is wrong with a secret and what to write.
 
