@@ -1,12 +1,13 @@
 """Restores: of the whole database, to any moment, or of some of its databases. What was there before is kept."""
 
 import contextlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from hadb_core import arguments, files
 from hadb_core.backup import (
+    admission,
     archive,
     catching_up,
     events,
@@ -34,9 +35,10 @@ from hadb_core.backup.connection import Connection
 from hadb_core.backup.progress import Tell, teller
 from hadb_core.backup.replay import Replay
 from hadb_core.backup.settings import CONFIG, DATADIR, SOCKET
-from hadb_core.database import db_content, db_datadir
-from hadb_core.effects import db_client, turn, unfinished
+from hadb_core.database import db_datadir
+from hadb_core.effects import db_client, db_contents, turn, unfinished
 from hadb_core.errors import HadbError, Refused
+from hadb_core.pillar import access
 
 __virtualname__ = "dbbackup"
 
@@ -60,7 +62,6 @@ def restore(
     until: str = "",
     test: bool = False,
     progress: bool = False,
-    accounts: Sequence[str] = (),
     allow_damaged: bool = False,
 ) -> dict[str, Any]:
     """Restore all that a backup holds, accounts included. Call it on the node that has the volume.
@@ -78,12 +79,11 @@ def restore(
         Dry run: verify backup and binlogs, and change nothing.
     progress
         Tell the master how far it is.
-    accounts
-        Those that get the pillar's passwords before clients see the restored data: ``["nova@%"]``.
     allow_damaged
         Also from a backup with damaged tables, or through a statement that gives other values in a replay.
 
-    The copy is made and tried while the database runs; the downtime is one stop and one start. Returns
+    The copy is made and tried, and gets the pillar's access, while the database runs. The downtime is one stop and one
+    start. Returns
     ``name`` and ``origin`` of the backup, ``through`` (the moment that the data is of, in seconds since 1970),
     ``latest`` (no commit is left out), ``incomplete`` (a setting has kept commits out of the binlog), ``warnings``,
     ``downtime``, ``old``, where the old data is, and ``half_restored``: the databases that another restore was loading
@@ -101,7 +101,7 @@ def restore(
     tables = _tables(socket)
     warnings: list[str] = []
     able = _recovery(directory, datadir, test)
-    job = whole.Restore(run_all, able, server, config, tell)
+    job, admitting = whole.Restore(run_all, able, server, config, tell), _admission(socket, allow_damaged)
     with contextlib.ExitStack() as staged:
 
         def accept(route: recovery.Route) -> None:
@@ -114,8 +114,7 @@ def restore(
                 staged.enter_context(job.staged(route))
 
         route = able.choose(str(name), moment, accept, allow_damaged=allow_damaged)
-        warnings += [] if test else _set_passwords(accounts)
-        done = {} if test else job.finish(route, None if isinstance(moment, str) else moment, user)
+        done = {} if test else job.finish(route, None if isinstance(moment, str) else moment, user, admitting)
     return {**able.report(route, moment, [*warnings, *job.warnings]), **done}
 
 
@@ -140,7 +139,7 @@ def undo(
         Instead bring back the databases that :func:`restore_database` has kept under this name, or that a release up
         to 1.3 has saved in this file. If the file is incomplete, this loads what it has, and fails with what it lacks.
     allow_damaged
-        As for :func:`restore_database`.
+        As for :func:`restore_database`. Also where the old data cannot be given the pillar's access beforehand.
     remove
         Instead drop the databases that are kept under the name ``dump``.
 
@@ -167,12 +166,8 @@ def undo(
     job = whole.Restore(run_all, able, server, able.site.config, teller(__salt__, False))
     if job.is_undoing():
         return {"name": datadir, **({} if test else job.finish_undo()), "warnings": job.warnings}
-    before = job.put_aside()
-    return {
-        "name": str(before.volume.datadir),
-        **({} if test else job.undo(before)),
-        "warnings": job.warnings,
-    }
+    name, admitting = str(job.put_aside().volume.datadir), _admission(socket, allow_damaged)
+    return {"name": name, **({} if test else job.undo(admitting)), "warnings": job.warnings}
 
 
 @arguments.checked
@@ -277,7 +272,7 @@ def _undo_databases(
     done = {}
     if not test:
         with job.begun():
-            job.take(records)
+            job.take(kept.without_grants_to(records, _of_the_pillar(socket)))
             done = job.exchange(teller(__salt__, False))
     return {"name": name, **done, "warnings": [*filter(None, [lacking]), *job.warnings]}
 
@@ -338,21 +333,21 @@ def _working_copy(
         trial.discard()
 
 
-def _set_passwords(accounts: Sequence[str]) -> list[str]:
-    """Give the trial server's accounts the pillar's passwords, and return warnings.
+def _admission(socket: str, allow_damaged: bool) -> admission.Admission:
+    document = __salt__["hadb.document"]()
+    target, vips = access.wanted(document["database"], __pillar__), document["vips"].values()
+    return admission.Admission(
+        __salt__["cmd.run_all"], socket, target, [one["address"] for one in vips], allow_damaged
+    )
 
-    None is created: no binlog would show that, and a later replay would miss the account.
-    """
-    keys = {who: f"{db_content.ACCOUNTS}:{who.rpartition('@')[0]}:password" for who in accounts}
-    flavour = trial.flavour()
-    try:
-        found = __salt__["dbcontent.content"](flavour, trial.SOCKET, keys)["accounts"] if keys else {}
-        steps = db_content.password_steps(keys, found, {"flavour": flavour})
-        if steps:
-            __salt__["dbcontent.complete"]([[step.do, dict(step.args)] for step in steps], trial.SOCKET)
-    except HadbError as error:
-        return [f"the accounts may have the backup's passwords until `salt-run hadb.deploy`: {error}"]
-    return []
+
+def _of_the_pillar(socket: str) -> list[str]:
+    """Return the pillar's accounts as SQL names them."""
+    return [
+        one.sql
+        for one in db_contents.accounts(__salt__["cmd.run_all"], socket, trial.flavour())
+        if one.is_marked
+    ]
 
 
 def _settle(socket: str, test: bool) -> None:

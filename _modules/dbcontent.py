@@ -5,13 +5,14 @@ account. SQL travels by standard input. Passwords never leave this process: what
 is the form that it stores (see ``hadb_core.database.db_password``).
 """
 
-import contextlib
+from collections.abc import Sequence
 from typing import Any
 
-from hadb_core.database import db_facts, db_password, db_sql
-from hadb_core.effects import db_client
-from hadb_core.errors import Invalid
-from hadb_core.pillar import document
+from hadb_core import arguments
+from hadb_core.database import db_accounts, db_audit, db_facts
+from hadb_core.effects import db_client, db_contents
+from hadb_core.errors import Refused
+from hadb_core.pillar import access as pillar_access
 
 __virtualname__ = "dbcontent"
 
@@ -22,58 +23,11 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def content(
-    flavour: str, socket: str = SOCKET, password_keys: dict[str, str] | None = None
-) -> dict[str, Any]:
-    """Internal. Return ``{"databases": {...}, "accounts": {"nova@%": {"plugin", "password", "open", "grants"}}}``.
-
-    flavour, socket
-        ``mariadb`` or ``mysql``, and the server's local socket.
-    password_keys
-        Account (``nova@%``) to the pillar key of its password; ``password`` then says whether the
-        server has this one. No password and no stored form of one is returned.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.content mariadb
-    """
-    keys = password_keys or {}
-
-    def check(who: str, plugin: str, held: list[bytes]) -> bool | None:
-        return db_password.all_match(plugin, held, _passwords(keys[who])) if who in keys else None
-
-    run_all = __salt__["cmd.run_all"]
-    columns = db_client.query(run_all, db_facts.COLUMNS, socket)
-    return db_facts.content(
-        flavour, db_client.query(run_all, db_facts.content_sql(flavour, columns), socket), check
-    )
-
-
-def password_set(key: str) -> bool:
-    """Internal. Return whether the pillar has a password at ``key``; the password itself is not returned.
-
-    key
-        Words with colons: ``hadb:database:accounts:nova:password``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.password_set hadb:database:accounts:nova:password
-    """
-    try:
-        return bool(document.secret(__pillar__, key))
-    except Invalid:
-        return False
-
-
 def databases(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
     """Return the databases: ``{"nova": {"charset": ..., "collation": ...}}``.
 
     flavour, socket
-        As in :func:`content`.
+        ``mariadb`` or ``mysql``, and the server's local socket.
 
     CLI Example:
 
@@ -81,14 +35,16 @@ def databases(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbcontent.databases
     """
-    return content(flavour, socket)["databases"]
+    return dict(
+        db_facts.databases(db_client.query(__salt__["cmd.run_all"], db_facts.DATABASES, socket))["databases"]
+    )
 
 
 def accounts(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
     """Return the accounts: ``{"nova@%": {"plugin": ..., "open": ...}}``; ``open`` needs no password.
 
     flavour, socket
-        As in :func:`content`.
+        As in :func:`databases`.
 
     CLI Example:
 
@@ -96,15 +52,17 @@ def accounts(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbcontent.accounts
     """
-    found = content(flavour, socket)["accounts"]
-    return {who: {"plugin": there["plugin"], "open": there["open"]} for who, there in found.items()}
+    return {
+        who: {"plugin": one["plugin"], "open": one["open"]}
+        for who, one in _summaries(flavour, socket).items()
+    }
 
 
 def grants(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
-    """Return the grants: ``{"nova@%": {"nova": ["ALL PRIVILEGES"]}}``; ``*`` is every database.
+    """Return the grants on whole databases: ``{"nova@%": {"nova": ["ALL PRIVILEGES"]}}``; ``*`` is every database.
 
     flavour, socket
-        As in :func:`content`.
+        As in :func:`databases`.
 
     CLI Example:
 
@@ -112,159 +70,50 @@ def grants(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbcontent.grants
     """
-    found = content(flavour, socket)["accounts"]
-    return {who: there["grants"] for who, there in found.items()}
+    return {who: one["grants"] for who, one in _summaries(flavour, socket).items()}
 
 
-def database_create(
-    name: str, charset: str = "", collation: str = "", flavour: str = "mariadb", socket: str = SOCKET
-) -> None:
-    """Internal. Make a database.
+@arguments.checked
+def access(apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, Any]:
+    """Compare the running server with this minion's pillar. ``salt-run hadb.accounts`` calls it on the active node.
 
-    name
-        Its name.
-    charset, collation
-        Of tables made later; ``""`` takes the server's.
-    flavour, socket
-        As in :func:`content`.
+    apply
+        Give the server the pillar's databases and access.
+    close
+        Accounts whose access may be closed although it is in use; several as a list, or with commas.
 
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.database_create nova utf8mb3 utf8mb3_general_ci
-    """
-    complete([["database_create", {"name": name, "charset": charset, "collation": collation}]], socket)
-
-
-def database_alter(
-    name: str, charset: str = "", collation: str = "", flavour: str = "mariadb", socket: str = SOCKET
-) -> None:
-    """Internal. Change the character set that tables made later get.
-
-    name
-        Its name.
-    charset, collation
-        The new ones; ``""`` leaves one as it is. Tables that exist keep theirs.
-    flavour, socket
-        As in :func:`content`.
+    Returns ``accounts``, with what each may do, and the ``changes`` that were or would be made. ``failures`` says what
+    was or would be left undone. ``warnings`` has what else ``hadb.verify`` would report.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt db1 dbcontent.database_alter nova utf8mb3
+        salt db1 dbcontent.access
     """
-    complete([["database_alter", {"name": name, "charset": charset, "collation": collation}]], socket)
+    if faults := __salt__["hadb.faults"]():
+        raise Refused("\n".join(faults))
+    document = __salt__["hadb.document"]()
+    database, run_all = document["database"], __salt__["cmd.run_all"]
+    server = db_contents.Server(run_all, database["socket"], database["flavour"])
+    if not db_client.ping(run_all, server.socket):
+        raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
+    target = pillar_access.wanted(database, __pillar__)
+    if close:
+        target = pillar_access.closing(
+            target, close, db_contents.accounts(run_all, server.socket, server.flavour)
+        )
+    done = server.converge(database["datadir"], target, test=not apply)
+    survey = server.survey(target)
+    found = server.findings(survey, [vip["address"] for vip in document["vips"].values()])
+    return {
+        "accounts": db_audit.listing(survey.facts.accounts, target),
+        "changes": done["changes"],
+        "failures": [] if done["result"] is not False else done["comment"].split("\n"),
+        "warnings": list(map(str, found)),
+    }
 
 
-def account_create(
-    name: str, host: str, password_key: str, flavour: str = "mariadb", socket: str = SOCKET
-) -> None:
-    """Internal. Make an account whose password is at ``password_key`` in the pillar.
-
-    name, host
-        The account: ``nova`` and a pattern of hosts such as ``%``.
-    password_key
-        ``hadb:database:accounts:nova:password``; the server gets only the form that it stores.
-    flavour, socket
-        As in :func:`content`.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.account_create nova % hadb:database:accounts:nova:password
-    """
-    args = {"name": name, "host": host, "password_key": password_key, "flavour": flavour}
-    complete([["account_create", args]], socket)
-
-
-def account_password(
-    name: str, host: str, password_key: str, flavour: str = "mariadb", socket: str = SOCKET
-) -> None:
-    """Internal. Give an account the password at ``password_key`` in the pillar. Sessions that are open stay open.
-
-    name, host, password_key
-        As in :func:`account_create`.
-    flavour, socket
-        As in :func:`content`.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.account_password nova % hadb:database:accounts:nova:password
-    """
-    args = {"name": name, "host": host, "password_key": password_key, "flavour": flavour}
-    complete([["account_password", args]], socket)
-
-
-def grant(
-    name: str, host: str, database: str, privileges: list[str], flavour: str = "mariadb", socket: str = SOCKET
-) -> None:
-    """Internal. Give an account privileges on one database (``*``: on all).
-
-    name, host
-        As in :func:`account_create`.
-    database
-        One database, taken literally (``_`` is no wildcard), or ``*``.
-    privileges
-        A list: ``["SELECT", "INSERT"]`` or ``["ALL PRIVILEGES"]``.
-    flavour, socket
-        As in :func:`content`.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.grant nova % nova '["ALL PRIVILEGES"]'
-    """
-    args = {"name": name, "host": host, "database": database, "privileges": privileges}
-    complete([["grant", args]], socket)
-
-
-def complete(steps: list[list[Any]], socket: str = SOCKET) -> None:
-    """Internal. Carry out several of the functions above by one call of the client; it ends at the first that fails.
-
-    steps
-        Pairs of a function's name and its arguments, ``["grant", {"name": "nova", "host": "%", ...}]``.
-    socket
-        As in :func:`content`.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbcontent.complete '[["database_create", {"name": "nova"}], ["database_create", {"name": "glance"}]]'
-    """
-    sql = "".join(_sql(function, **args) for function, args in steps)
-    db_client.execute(__salt__["cmd.run_all"], sql, socket)
-
-
-def _sql(
-    function: str, flavour: str = "mariadb", socket: str = "", password_key: str = "", **args: Any
-) -> str:
-    """Return the statement of one of the functions above, which takes these arguments."""
-    if function == "database_create":
-        return db_sql.create_database(**args)
-    if function == "database_alter":
-        return db_sql.alter_database(**args)
-    if function in ("account_create", "account_password"):
-        sql = db_sql.create_account if function == "account_create" else db_sql.alter_account
-        plugin = args.get("plugin", "")
-        stored = [db_password.stored(flavour, one, plugin) for one in _passwords(password_key)]
-        return sql(flavour, args["name"], args["host"], *stored, plugin=plugin)
-    if function == "account_tls":
-        return db_sql.require_tls(**args)
-    if function == "grant":
-        return db_sql.grant(args["name"], args["host"], args["database"], args["privileges"])
-    raise Invalid([f"dbcontent.complete cannot do {function!r}"])
-
-
-def _passwords(key: str) -> list[str]:
-    """Return an account's password, and behind it the one before where the pillar still lets that in."""
-    found = [document.secret(__pillar__, key)]
-    with contextlib.suppress(Invalid):
-        found.append(document.secret(__pillar__, f"{key.rpartition(':')[0]}:old_password"))
-    return found
+def _summaries(flavour: str, socket: str) -> dict[str, dict[str, Any]]:
+    found = db_contents.accounts(__salt__["cmd.run_all"], socket, flavour)
+    return {str(one): db_accounts.summary(one) for one in found if one.methods}

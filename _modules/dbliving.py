@@ -8,9 +8,10 @@ from typing import Any
 
 from hadb_core import files
 from hadb_core.adoption import items, of_server
-from hadb_core.database import db_config, db_content, db_facts, db_server
-from hadb_core.effects import db_client, places
+from hadb_core.database import db_accounts, db_config, db_facts, db_server
+from hadb_core.effects import db_client, db_contents, places
 from hadb_core.errors import Refused
+from hadb_core.pillar import access
 from hadb_core.process import run
 
 __virtualname__ = "dbliving"
@@ -38,7 +39,7 @@ def server(mount_points: list[str]) -> dict[str, Any]:
 
     ``flavour``, ``options`` (of its files and its command line), ``variables``,
     which of them were ``given`` by a file and which
-    ``set`` while it ran, and ``accounts`` as in ``dbcontent.content``. Secrets are hidden.
+    ``set`` while it ran, and ``accounts`` as in ``db_accounts.summary``. Secrets are hidden.
 
     CLI Example:
 
@@ -62,7 +63,11 @@ def server(mount_points: list[str]) -> dict[str, Any]:
         "variables": _hidden({row["name"].lower(): row["value"] or "" for row in rows}),
         "given": [row["name"].lower() for row in rows if row.get("given")],
         "set": [row["name"].lower() for row in db_client.query(run_all, _SET_BY_HAND[flavour], socket)],
-        "accounts": __salt__["dbcontent.content"](flavour, socket)["accounts"],
+        "accounts": {
+            str(one): db_accounts.summary(one)
+            for one in db_contents.accounts(run_all, socket, flavour)
+            if one.methods
+        },
     }
 
 
@@ -89,9 +94,9 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
     if living["flavour"] != database["flavour"]:
         return items.by_fate([items.refused("server", living["flavour"], "correct hadb:database:flavour")])
     config = db_config.of_document(document)
-    target = db_content.wanted(database["presets"], database["databases"], database["accounts"])
-    keys = {f"{one.name}@{host}": one.password_key for one in target.accounts for host in one.hosts}
-    content = __salt__["dbcontent.content"](living["flavour"], living["variables"]["socket"], keys)
+    there = db_contents.Server(__salt__["cmd.run_all"], living["variables"]["socket"], living["flavour"])
+    contents, facts = there.read()
+    target = access.wanted(database, __pillar__)
     resolves = living["variables"]["skip_name_resolve"] == "OFF"
     try:
         settings = list(of_server.settings(living, config, _hidden(__salt__["dbtrial.variables"](document))))
@@ -100,7 +105,7 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
     settings += of_server.paths(living, point)
     if document["pacemaker"]["agents"] == "hadb":
         settings += of_server.temporary_files(living["variables"], config, places.mounted("/tmp"))
-    return items.by_fate([*settings, *of_server.accounts(content, target, config, resolves)])
+    return items.by_fate([*settings, *of_server.accounts(contents, facts, target, config, resolves)])
 
 
 def _process(mount_points: list[str]) -> Path | None:

@@ -21,13 +21,24 @@ import salt.version
 from hadb_core import VERSION, files, notices
 from hadb_core.backup import restic
 from hadb_core.checks import fresh
-from hadb_core.database import db_config, db_paths, db_tls
-from hadb_core.effects import attributes, block, db_drain, ports, redfish, server_paths, write_protection
+from hadb_core.database import db_audit, db_config, db_paths, db_tls
+from hadb_core.effects import (
+    attributes,
+    block,
+    db_client,
+    db_contents,
+    db_drain,
+    ports,
+    redfish,
+    server_paths,
+    write_protection,
+)
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access
 from hadb_core.findings import DIGEST
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
+from hadb_core.pillar import access
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once, runner
 from hadb_core.storage import read_only, reservation
@@ -51,7 +62,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
     Internal. Return what this node knows about the given topics.
 
     topics
-        A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``,
+        A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``, ``access``,
         ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
         ``offsite``, ``feature_set``, ``switchover``, ``top``, ``clock``.
     pillar
@@ -303,6 +314,22 @@ def _clients(settings: Settings) -> list[dict[str, Any]]:
     ]
 
 
+def _access(settings: Settings) -> list[dict[str, str]]:
+    """Return where access is not as the pillar says; nothing on a node without a running server."""
+    database = settings["database"]
+    server = db_contents.Server(__salt__["cmd.run_all"], database["socket"], database["flavour"])
+    if not db_client.ping(server.run_all, server.socket):
+        return []
+    vips = [vip["address"] for vip in settings["vips"].values()]
+    survey = server.survey(access.wanted(database, __pillar__))
+    found = [
+        *survey.access.held_back,
+        *db_audit.undone(survey.access.changes),
+        *server.findings(survey, vips),
+    ]
+    return [{"found": one.found, "remedy": one.remedy} for one in found]
+
+
 def _luns(settings: Settings) -> list[dict[str, Any]]:
     """Return ``halvm.luns``. While a LUN has yet to join the volume group, the pillar's also say whether it can."""
     luns: list[dict[str, Any]] = __salt__["halvm.luns"]()
@@ -379,6 +406,7 @@ _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "corosync": _corosync,
     "cluster": lambda settings: __salt__["pacemaker.status"](),
     "clients": _clients,
+    "access": _access,
     "reservations": _reservations,
     "sbd": lambda settings: __salt__["sbd.status"](settings),
     "takeover": lambda settings: __salt__["pacemaker.takeover"](),

@@ -206,6 +206,9 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
         salt-run hadb.verify
     """
     master = hadb_salt.functions(__opts__, cluster)
+    if not master["hadb.faults"]():
+        # The pillar's fingerprint leaves passwords out, so nothing else would bring the nodes a new one.
+        master["hadb_master.ask"]("saltutil.refresh_pillar", kwarg={"wait": True}, quick=True)
     facts = master["hadb_master.facts"](
         # The clocks first: what is asked before takes longer on one node than on the other.
         sorted(
@@ -300,8 +303,9 @@ def _of_running_cluster(master: Any, facts: Mapping[str, Any]) -> tuple[list[Fin
     """Return the outages and the other findings of the table's checks. Blank nodes, which would fail most, have none."""
     # The server's paths are in force once Pacemaker manages it.
     is_built = any(known.get("system", {}).get("paths") for known in facts.values())
-    checked = master["hadb_master.facts"](["takeover", "unfit"]) if is_built else {}
+    checked = master["hadb_master.facts"](["takeover", "unfit", "access"]) if is_built else {}
     others = [
+        *proofs.of_access(checked),
         *takeover.findings(checked),
         *takeover.warnings(checked),
         *takeover.of_bmcs(facts, warning=True),

@@ -6,10 +6,9 @@ from typing import Any
 
 import hadb_salt
 from hadb_core.backup import census, kept, recovery, side, single, timelines, trial
-from hadb_core.database import db_content
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
-from hadb_pair import Pair, Silent
+from hadb_pair import Pair, Silent, say
 
 __virtualname__ = "hadb"
 
@@ -107,8 +106,8 @@ def restore(
         The backup; ``hadb.backup test=True`` lists them. With ``until``, the default is the newest that leads there.
         Without both, hadb takes the newest, and refuses if the binlogs have later commits.
     database
-        Restore only these, such as ``glance`` or ``nova,nova_api,nova_cell0``. Default: everything, including
-        accounts.
+        Restore only these, such as ``glance`` or ``nova,nova_api,nova_cell0``. Default: everything; the pillar's
+        accounts stay as the pillar says.
     replace
         Replace existing tables. hadb keeps the old data and reports where it is.
     test
@@ -177,12 +176,15 @@ def restore(
         with _if_interrupted(_OLD_OR_NEW):
             done = pair.do("dbbackup.undo", directory, dump=name, **how, **consent)
         return _answer(f"{verb} the databases of {done['name']} on {node}", done, _saved(done))
+    # The data gets the pillar's passwords, of which the pillar's fingerprint says nothing.
+    if pair.refresh_pillar(node):
+        say(
+            f"Warning: `salt-run hadb.check` shows faults of the pillar, so {node} goes by the one that it has"
+        )
     if undo:
         with _if_interrupted(_INTACT):
-            done = pair.do("dbbackup.undo", directory, **how)
+            done = pair.do("dbbackup.undo", directory, **how, **consent)
         return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
-    wanted = db_content.wanted(server["presets"], server["databases"], server["accounts"])
-    source["accounts"] = [f"{account.name}@{host}" for account in wanted.accounts for host in account.hosts]
     with _if_interrupted(_INTACT):
         done = pair.watch(
             "dbbackup.restore", directory, user=server["user"]["name"], **source, **how, **consent
@@ -195,7 +197,7 @@ def restore(
         pair.do("dbinstance.upgrade", server["socket"], through=node)
     return {
         **answer,
-        "next": "`salt-run hadb.deploy` creates the accounts and databases that were added to the pillar since",
+        "next": "`salt-run hadb.deploy` creates the databases that were added to the pillar since",
     }
 
 

@@ -1,14 +1,16 @@
 """Ensure that the instance on the shared volume exists and has the databases and accounts wanted.
 
-Once per cluster, on the node that has the volume. Nothing that exists is overwritten or removed.
+Once per cluster, on the node that has the volume. No instance or database is overwritten or removed.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
-from hadb_core.database import db_content, db_datadir, db_paths
-from hadb_core.effects import server_paths
+from hadb_core.database import db_access, db_content, db_datadir, db_paths
+from hadb_core.effects import db_contents, server_paths
 from hadb_core.errors import HadbError, Invalid
 from hadb_core.outcome import carry_out, converge
+from hadb_core.pillar import access
 from hadb_core.plan import Plan, Step
 
 __virtualname__ = "dbinstance"
@@ -82,8 +84,10 @@ def content_present(
     socket: str = "/run/mysqld/mysqld.sock",
     pid_file: str = "/run/mysqld/mysqld.pid",
     config: str = "/etc/hadb/my.cnf",
+    other_accounts: Sequence[str] = (),
+    close: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Ensure that databases, accounts and grants exist, and that the accounts have the pillar's passwords.
+    """Ensure that the databases exist, and that the accounts have exactly the pillar's hosts, passwords, grants and TLS.
 
     name
         The data directory.
@@ -96,13 +100,16 @@ def content_present(
     databases
         Name to ``{charset, collation}``.
     accounts
-        Name to ``{hosts, grants, tls, plugin}``. The password is read from ``hadb:database:accounts:NAME:password``.
+        Name to ``{hosts, grants, tls, plugin, admin}``. The password is read from ``hadb:database:accounts:NAME:password``.
     socket, pid_file, config
         The server's.
+    other_accounts, close
+        As under ``hadb:database``.
 
     **Safety**: uses the server that runs; if none does, and no cluster manages one, a temporary
-    server without network is started and shut down again. What the pillar does not name is left
-    alone.
+    server without network is started and shut down again. An account that an earlier run had, and
+    this one lacks, is locked. Access that is in use is closed only with ``close``; without it the state does the
+    rest, and fails. Accounts that no run has had are left alone, with a warning.
 
     .. code-block:: yaml
 
@@ -114,47 +121,35 @@ def content_present(
             - databases: {glance: {charset: utf8mb3, collation: utf8mb3_general_ci}}
             - accounts: {nova: {}, glance: {grants: {glance: ALL PRIVILEGES}}}
     """
-    served: dict[str, str] = {}
-
-    def plan() -> Plan:
-        target = db_content.wanted(presets, databases, accounts)
-        keys = {
-            f"{account.name}@{host}": account.password_key
-            for account in target.accounts
-            for host in account.hosts
-        }
-        _refuse_missing(keys)
+    said = {"presets": presets, "databases": databases, "accounts": accounts}
+    said |= {"other_accounts": other_accounts, "close": close}
+    try:
+        target = access.wanted(said, __pillar__)
         if __opts__["test"] and not __salt__["dbinstance.ping"](socket, name):
-            return _prediction(target, db_datadir.Place(**__salt__["dbinstance.place"](name, mount_point)))
-        if not served:
-            served["socket"] = __salt__["dbinstance.serve"](name, flavour, socket, pid_file, config)
-        facts = __salt__["dbcontent.content"](flavour, served["socket"], keys)
-        return db_content.plan(facts, target, {"flavour": flavour, "socket": served["socket"]})
-
-    ret = converge(
-        name,
-        plan=plan,
-        apply=lambda found: __salt__["dbcontent.complete"](
-            [[step.do, dict(step.args)] for step in found.steps], served["socket"]
-        ),
-        test=__opts__["test"],
-        done=f"Databases and accounts of {name} are as wanted",
+            place = db_datadir.Place(**__salt__["dbinstance.place"](name, mount_point))
+            return converge(
+                name,
+                plan=lambda: _prediction(target, flavour, place),
+                apply=lambda _: None,
+                test=True,
+                done="",
+            )
+        served = __salt__["dbinstance.serve"](name, flavour, socket, pid_file, config)
+    except HadbError as error:
+        return {"name": name, "result": False, "changes": {}, "comment": str(error)}
+    ret = db_contents.Server(__salt__["cmd.run_all"], served, flavour).converge(
+        name, target, __opts__["test"]
     )
-    if served.get("socket", socket) != socket:
+    if served != socket:
         _release(ret)
     return ret
 
 
-def _refuse_missing(keys: dict[str, str]) -> None:
-    missing = [key for key in dict.fromkeys(keys.values()) if not __salt__["dbcontent.password_set"](key)]
-    if missing:
-        raise Invalid([f"{key} is not set: the account needs a password" for key in missing])
-
-
-def _prediction(target: db_content.Wanted, place: db_datadir.Place) -> Plan:
+def _prediction(target: db_content.Wanted, flavour: str, place: db_datadir.Place) -> Plan:
     """A test run starts no server: without an instance all is missing, with a stopped one nothing is known."""
     if not place.mounted or not db_datadir.flavour_in(place):
-        return db_content.plan({"databases": {}, "accounts": {}}, target, {})
+        nothing = db_access.Facts(flavour, ())
+        return db_contents.Survey({"databases": {}}, nothing, target, db_access.plan(nothing, target)).plan
     return Plan((Step("serve", "contents", "unknown, no server runs", "checked and completed"),))
 
 

@@ -11,7 +11,7 @@ from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
-from hadb_core.orch import due, preflight, progress, proofs, remote
+from hadb_core.orch import due, preflight, progress, proofs, remote, step
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
@@ -25,6 +25,7 @@ _TURN = 1800
 _OWNS_TURN = "hadb_owns_turn"
 # After what has to be put right first.
 _UNTOUCHED = "Nothing was touched."
+_MEANWHILE = "\nAccounts and passwords need only the active node: `salt-run hadb.accounts apply=True`"
 
 
 def __virtual__():
@@ -186,7 +187,7 @@ def work_found(name, nodes, sls, queue=1):
     silent = {node: why for node, why in answered["failed"].items() if why["silent"] or remote.is_busy(why)}
     if silent:
         # The next step would wait for it as long again.
-        return _ret(name, False, remote.told(silent))
+        return _ret(name, False, remote.told(silent) + (_MEANWHILE if found else ""))
     why = (
         remote.told(answered["failed"])
         or due.older({node: one["hadb.version"] for node, one in found.items()})
@@ -197,7 +198,7 @@ def work_found(name, nodes, sls, queue=1):
         # The few steps that remain ask for the same.
         asked = ("hadb.facts", *due.QUESTIONS)
         __context__["hadb_told"] = {one: {node: told[one] for node, told in found.items()} for one in asked}
-        return _ret(name, True, "Nothing to do, and all checks pass")
+        return _ret(name, True, "Nothing to do, and all checks pass") | step.warnings(one["states"] for one in found.values())
     return _ret(name, True, f"Not yet done: {why}", {progress.DUE: why})
 
 
@@ -254,7 +255,7 @@ def proven(name, proof, within=0):
     The check of one step passes on both nodes.
 
     proof
-        ``nodes``, ``volume``, ``membership``, ``cluster``, ``fencing``, ``reservations``, ``sbd``, ``placement``, ``clients`` or ``takeover``.
+        ``nodes``, ``volume``, ``membership``, ``cluster``, ``fencing``, ``reservations``, ``sbd``, ``placement``, ``clients``, ``access`` or ``takeover``.
     within
         Seconds to wait for it; what just has been started needs some.
 

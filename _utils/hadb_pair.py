@@ -154,6 +154,13 @@ class Pair:
         cluster = [f"cluster={self.name}"] if self.name and self.name not in words else []
         return f"`{shlex.join(['salt-run', f'hadb.{verb}', *words, *named, *cluster])}`"
 
+    def refresh_pillar(self, node: str) -> list[str]:
+        """Give a node the master's pillar, unless that has faults; return those."""
+        faults: list[str] = self._master["hadb.faults"]()
+        if not faults:
+            self.do("saltutil.refresh_pillar", wait=True, through=node)
+        return faults
+
     def require_database(self) -> None:
         """Raise HadbError unless the database runs."""
         if not self.active:

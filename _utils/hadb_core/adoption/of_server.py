@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
-import re
+import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from hadb_core import mounts
 from hadb_core.adoption.items import Item, changed, kept, refused
-from hadb_core.database import db_config, db_content, db_paths, db_pending, db_settings, db_trial
+from hadb_core.database import (
+    db_access,
+    db_config,
+    db_content,
+    db_hosts,
+    db_paths,
+    db_pending,
+    db_settings,
+    db_trial,
+)
 
 _NEXT_START = "at the server's next start"
 # Another value, and the server could not open its data, or hadb not find the one that runs.
@@ -20,7 +29,6 @@ _FIXED = {
         for name in ("lower_case_table_names", "innodb_page_size", "innodb_data_file_path")
     },
 }
-_ADDRESS = re.compile(r"[0-9%_.]*(/[0-9.]+)?|.*:.*|localhost")
 
 
 def settings(living: Mapping[str, Any], config: str, tried: Mapping[str, str]) -> Iterator[Item]:
@@ -107,39 +115,45 @@ def mount(
 
 
 def accounts(
-    facts: Mapping[str, Any], target: db_content.Wanted, config: str, resolves: bool
+    databases: Mapping[str, Any],
+    facts: db_access.Facts,
+    target: db_content.Wanted,
+    config: str,
+    resolves: bool,
 ) -> Iterator[Item]:
     """Yield what becomes of each account and database.
 
-    facts
-        ``dbcontent.content``, with the pillar's passwords compared.
+    databases
+        As from ``db_facts.databases``.
     resolves
         Whether the living server looks up its clients' names.
     """
-    steps = db_content.plan(facts, target, {}).steps
-    for step in steps:
-        if step.path.startswith("password of "):
-            where = f"{db_content.ACCOUNTS}:{step.args['name']}"
-            way_on = (
-                f"write the current one to {where}:password, or leave this account or host out of the pillar"
-            )
-            yield refused(
-                f"account {step.args['name']}@{step.args['host']}",
-                "has a different password than the pillar",
-                way_on,
-            )
+    for step in db_content.database_steps(databases, target):
+        yield changed(step.path, _words(step.old), _words(step.new))
+    # Without its sessions: what is refused must not depend on who is logged in during the preview.
+    access = db_access.plan(dataclasses.replace(facts, sessions=()), target)
+    yield from (refused("account", one.found, one.remedy) for one in access.held_back)
+    changes = [one for one in access.changes if one.does is not db_access.Does.MARK]
+    for one in changes:
+        name = one.account.name
+        leave = f"move the account to {db_content.OTHERS}"
+        if one.path.startswith("password of ") and name not in target.close:
+            way_on = f"write the current one to {db_content.ACCOUNTS}:{name}:password, or {leave}"
+            yield refused(f"account {one.account}", "has a different password than the pillar", way_on)
+        elif one.takes_away and one.account.methods and name not in target.close:
+            way_on = f"write it under {db_content.ACCOUNTS}:{name}, or {leave}, or give it up with `close: [{name}]`"
+            yield refused(one.path, f"{_words(one.old)} is more than the pillar gives", way_on)
         else:
-            yield changed(step.path, _words(step.old), _words(step.new))
-    touched = {f"{step.args['name']}@{step.args['host']}" for step in steps if "host" in step.args}
+            yield changed(one.path, _words(one.old), _words(one.new))
+    touched = {str(one.account) for one in changes}
     stops = resolves and not db_settings.is_off(db_config.of_server(config).get("skip_name_resolve"))
-    for who, there in facts["accounts"].items():
-        if stops and not there["locked"] and not _ADDRESS.fullmatch(who.rpartition("@")[2]):
+    for there in (one for one in facts.accounts if one.methods):
+        if stops and not there.is_locked and db_hosts.is_name(there.host):
             way_on = f"write `skip_name_resolve: false` under {db_settings.WHERE}"
-            yield refused(f"account {who}", "could not log in by its host name", way_on)
-        elif who not in touched:
+            yield refused(f"account {there}", "could not log in by its host name", way_on)
+        elif str(there) not in touched:
             yield kept(
-                f"account {who}",
-                (there["plugin"] or "no plugin") + (", TLS required" if there.get("tls") else ""),
+                f"account {there}", (there.plugin or "no plugin") + (", TLS required" if there.tls else "")
             )
 
 

@@ -172,6 +172,12 @@ def head_of(file: BinaryIO) -> bytes:
     return bytes(data) if whole and (not _summed(data) or _sum(data[4:-4]) == data[-4:]) else b""
 
 
+def is_in_use(path: Path) -> bool:
+    """Return whether no server has closed a binlog."""
+    with untrusted.opened(path) as file:
+        return any(byte & 1 for byte in os.pread(file.fileno(), 1, _IN_USE))
+
+
 def is_encrypted(path: Path) -> bool:
     """Return whether only the server can read a binlog."""
     with untrusted.opened(path) as file:

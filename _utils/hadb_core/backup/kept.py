@@ -12,7 +12,7 @@ import json
 import re
 import time
 import urllib.parse
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -101,6 +101,14 @@ def read(server: Connection, schema: str) -> Record | None:
 def write(server: Connection, record: Record) -> None:
     """Give a schema its record, unless it has one."""
     store(server, qualified(record.schema, RECORD), record._asdict())
+
+
+def without_grants_to(records: Sequence[Record], accounts: Collection[str]) -> list[Record]:
+    """Return records without the rights that these accounts, as SQL names them, had on their routines."""
+    ends = tuple(f" TO {who}{option}" for who in accounts for option in ("", " WITH GRANT OPTION"))
+    return [
+        one._replace(grants=[grant for grant in one.grants if not grant.endswith(ends)]) for one in records
+    ]
 
 
 def fresh(server: Connection, databases: Sequence[str]) -> tuple[str, dict[str, str]]:

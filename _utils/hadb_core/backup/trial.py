@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import math
+import pwd
 import re
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from hadb_core import files
+from hadb_core import files, untrusted
 from hadb_core.backup import manifest
 from hadb_core.backup.connection import qualified
 from hadb_core.database import db_config, db_paths, db_server, db_trial
@@ -40,17 +41,29 @@ _NOT_VIEWS = _TABLES.replace(";", " AND TABLE_TYPE <> 'VIEW';")
 _NOT_INNODB = _TABLES.replace(";", " AND ENGINE <> 'InnoDB';")
 PLACES = ("innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory")
 """Settings that put a part of the instance elsewhere."""
-# These win over the option file. Nothing is run, logged or heard by others; all files are the copy's own.
-_ALONE = (
-    "--skip-log-bin",
+# These win over the option file. Nothing is run, logged or heard by others; all files are the directory's own.
+_APART = (
     "--general-log=OFF",
     "--slow-query-log=OFF",
     "--event-scheduler=OFF",
-    "--max-allowed-packet=1G",
     "--innodb-buffer-pool-size=64M",
     "--loose-innodb-buffer-pool-load-at-startup=OFF",
     "--loose-innodb-buffer-pool-dump-at-shutdown=OFF",
     *(f"--{name}=./" for name in PLACES),
+)
+_APART_OF: Mapping[str, tuple[str, ...]] = {
+    "mariadb": (
+        "--aria-log-dir-path=./",
+        "--loose-server-audit-logging=OFF",
+        "--loose-performance-schema=OFF",
+        "--skip-slave-start",
+    ),
+    "mysql": ("--mysqlx=OFF", "--skip-replica-start"),
+}
+_OF_A_COPY = (
+    "--user=root",
+    "--skip-log-bin",
+    "--max-allowed-packet=1G",
     # With this a table's DATA DIRECTORY counts for nothing, except in MySQL's InnoDB.
     "--loose-skip-symbolic-links",
     f"--relay-log={RELAY_LOG}",
@@ -65,6 +78,9 @@ _ALONE = (
     "--innodb-doublewrite=OFF",
     "--sync-relay-log-info=0",
 )
+# No binlog has the accounts and grants that a restore has given its data, so a replay across it may lack what a later
+# statement changes: an account, a grant on a database, table or routine, or a role. Each restore sets them anew.
+_NO_SUCH_ACCESS = "1133,1141,1147,1269,1396,1403,1410"
 # What MySQL's performance_schema would keep 200 MB for.
 _UNWATCHED = (
     "digests-size",
@@ -77,17 +93,11 @@ _UNWATCHED = (
     "max-memory-classes",
     "max-statement-classes",
 )
-_ALONE_OF: Mapping[str, tuple[str, ...]] = {
-    "mariadb": (
-        "--aria-log-dir-path=./",
-        "--loose-server-audit-logging=OFF",
-        "--loose-performance-schema=OFF",
-        "--skip-slave-start",
-    ),
+_OF_A_COPY_OF: Mapping[str, tuple[str, ...]] = {
+    "mariadb": (f"--slave-skip-errors={_NO_SUCH_ACCESS},1959,1962",),
     "mysql": (
+        f"--replica-skip-errors={_NO_SUCH_ACCESS},3162,3523",
         "--innodb-log-buffer-size=2M",
-        "--mysqlx=OFF",
-        "--skip-replica-start",
         # It replays commits with and without a GTID.
         "--gtid-mode=OFF_PERMISSIVE",
         "--replica-parallel-workers=1",
@@ -162,29 +172,65 @@ def serving(
 
 def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Sequence[str]) -> None:
     """Start a server from a copy, with its socket and its log in a directory. Raises as :func:`serving`."""
-    server = [
-        db_client.which(db_server.NAMES),
-        f"--defaults-file={directory}/my.cnf",
-        f"--datadir={copy}",
-        # A server that starts empties this, and the live one has its temporary tables in its own.
-        f"--tmpdir={copy}",
-        "--user=root",
-        *_ALONE,
-        *_ALONE_OF[flavour()],
-        *options,
-    ]
+    detach(copy)
+    told = db_config.of_server(files.read(config) or "")
+    options = [*_OF_A_COPY, *_OF_A_COPY_OF[flavour()], *options]
+    _launch(run_all, directory, copy, _apart(config, filter(_LEFT_OUT.fullmatch, told)), options)
+    # Only where it is needed: each routine that a replay creates keeps that mode.
+    if flavour() == "mysql" and told.get("innodb_directories"):
+        db_client.execute(run_all, _NO_DIRECTORIES, PrivateServer(directory).socket)
+
+
+@contextlib.contextmanager
+def serving_original(run_all: RunAll, datadir: Path, config: str, recovers_by: str) -> Iterator[None]:
+    """Do what :func:`serving` does for data that is no copy: as its owner, and as durably as the real server.
+
+    recovers_by
+        The name of the binlogs in that directory, if its server has crashed.
+    """
+    owner = pwd.getpwuid(datadir.stat().st_uid)
+    options = [f"--user={owner.pw_name}", f"--log-bin={recovers_by}" if recovers_by else "--skip-log-bin"]
+    with files.scratch(DIRECTORY):
+        untrusted.share(DIRECTORY, owner.pw_gid)
+        try:
+            _launch(
+                run_all, DIRECTORY, datadir, _apart(config, ("user", "init_file", "skip_log_bin")), options
+            )
+            yield
+        finally:
+            # Where that fails, the next start recovers as after any crash.
+            with contextlib.suppress(Unreadable):
+                end()
+            discard()
+
+
+def _apart(config: str, left_out: Iterable[str]) -> str:
+    """Return an option file without some settings, and without the paths at which the live server writes."""
     settings = files.read(config) or ""
     told = db_config.of_server(settings)
-    # It must not write where the live server does. The sizes of its data files and its keys it needs.
     written = (
         one.option for one in db_paths.uses(told) if one.role != db_paths.READ and "/" in told[one.option]
     )
+    # The sizes of its data files and its keys it needs.
     needed = ("innodb_data_file_path", "keyring_file_data", "keyring_encrypted_file_data")
-    for name in {*filter(_LEFT_OUT.fullmatch, told), *written}.difference(needed):
+    for name in {*left_out, *written}.difference(needed):
         settings = db_trial.without(settings, name)
+    return settings
+
+
+def _launch(run_all: RunAll, directory: str, datadir: Path, settings: str, options: Sequence[str]) -> None:
+    server = [
+        db_client.which(db_server.NAMES),
+        f"--defaults-file={directory}/my.cnf",
+        f"--datadir={datadir}",
+        # A server that starts empties this, and the live one has its temporary tables in its own.
+        f"--tmpdir={datadir}",
+        *_APART,
+        *_APART_OF[flavour()],
+        *options,
+    ]
     Path(directory).mkdir(mode=0o700, exist_ok=True)
     files.replace(f"{directory}/my.cnf", settings)
-    detach(copy)
     private = PrivateServer(directory)
     # Where memory runs out, the kernel takes this server and not the live one.
     private.start(run_all, [str(LIFETIME)], ["choom", "-n", "1000", "--", *server])
@@ -194,9 +240,6 @@ def start(run_all: RunAll, directory: str, copy: Path, config: str, options: Seq
         log = (files.read(private.log) or "it wrote no log").rstrip().split("\n")
         said = [line.partition("[ERROR] ")[2] for line in log if "[ERROR] " in line] or log[-5:]
         raise manifest.Damaged(f"no server starts from it: {first_few(said)}") from None
-    # Only where it is needed: each routine that a replay creates keeps that mode.
-    if flavour() == "mysql" and told.get("innodb_directories"):
-        db_client.execute(run_all, _NO_DIRECTORIES, private.socket)
 
 
 def detach(copy: Path) -> None:

@@ -27,6 +27,7 @@ from hadb_core.backup import (
     swap,
     trial,
 )
+from hadb_core.backup.admission import Admission
 from hadb_core.backup.connection import Connection
 from hadb_core.backup.instance import Instance
 from hadb_core.backup.recovery import LATEST, Recovery, Route
@@ -80,7 +81,7 @@ class Restore:
         ):
             yield
 
-    def finish(self, route: Route, until: float | None, user: str) -> dict[str, Any]:
+    def finish(self, route: Route, until: float | None, user: str, access: Admission) -> dict[str, Any]:
         """Put the staged copy in the place of the live data.
 
         Returns ``old``, ``downtime``, ``through`` and ``contents``.
@@ -97,7 +98,11 @@ class Restore:
             nonlocal route
             route = self._caught_up(route, until or LATEST, is_down=True) if follows else route
             self._domains = gtids.domains(self._run_all, self._draft)
-            self.warnings += [*self._replay.finish(), *events.disable_overdue(self._run_all)]
+            self.warnings += [
+                *self._replay.finish(),
+                *events.disable_overdue(self._run_all),
+                *access.to_copy(),
+            ]
             self._pass_on_unfinished(dumps)
             if db_facts.flavour(about["server"]) == "mysql":
                 gtids.renew_mysql(self._run_all, self._draft)
@@ -145,9 +150,11 @@ class Restore:
         """Return whether the data in place is that of an undo which was interrupted."""
         return os.path.lexists(self._volume.datadir / _UNDOING)
 
-    def undo(self, before: Instance) -> dict[str, Any]:
-        """Put what :meth:`put_aside` has found back in place; return ``old``, ``downtime`` and ``contents``."""
-        counted = self._census()
+    def undo(self, access: Admission) -> dict[str, Any]:
+        """Put what :meth:`put_aside` finds back in place; return ``old``, ``downtime`` and ``contents``."""
+        self.warnings += access.to_old_data(self.put_aside().volume, self._config)
+        # Only now: a crash recovery begins a binlog.
+        before, counted = self.put_aside(), self._census()
         untrusted.touch(before.volume.datadir / _UNDOING)
         with self._ending_undo():
             done = self._put_back(before)

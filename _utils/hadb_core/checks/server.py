@@ -10,6 +10,7 @@ from pathlib import Path
 from hadb_core import files, notices
 from hadb_core.checks.node import Node
 from hadb_core.database import (
+    db_audit,
     db_content,
     db_directories,
     db_facts,
@@ -24,6 +25,7 @@ from hadb_core.effects import (
     accounts,
     attributes,
     db_client,
+    db_contents,
     expiry,
     option_trial,
     places,
@@ -171,8 +173,19 @@ def collation(node: Node) -> Iterator[Finding]:
     socket = node.database["socket"]
     if node.database["flavour"] == "mariadb" and db_client.ping(node.run_all, socket):
         rows = db_client.query(node.run_all, db_facts.COLLATIONS["mariadb"], socket)
-        facts = db_facts.content("mariadb", rows, lambda *_: None)
-        yield from (finding("collation", remark, "") for remark in db_content.collations(facts))
+        yield from (
+            finding("collation", remark, "") for remark in db_content.collations(db_facts.databases(rows))
+        )
+
+
+def root_account(node: Node) -> Iterator[Finding]:
+    """hadb can log in, also after the server's next start. The monitor's own session would outlast a change."""
+    socket = node.database["socket"]
+    try:
+        if db_client.ping(node.run_all, socket):
+            yield from db_audit.root(db_contents.accounts(node.run_all, socket, node.database["flavour"]))
+    except db_client.RootRefused as error:
+        yield finding(db_audit.ROOT, error.reason, error.remedy)
 
 
 def buffer_pool(node: Node) -> Iterator[Finding]:

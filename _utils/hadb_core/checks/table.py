@@ -114,6 +114,7 @@ CHECKS = (
     Check("overloaded", WARNING, ACTIVE, By.PROBES),
     Check("read-only", WARNING, ACTIVE, By.PROBES),
     Check("server-refuses", WARNING, ACTIVE, By.PROBES),
+    Check("root-unusable", WARNING, ACTIVE, 60, server.root_account),
     Check("upgrade-due", WARNING, ACTIVE, By.PROBES),
     Check("off-volume", WARNING, ACTIVE, By.PROBES),
     Check("gateway-lost", WARNING, BOTH, By.PROBES),

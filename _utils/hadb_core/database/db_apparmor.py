@@ -66,6 +66,8 @@ def rules(
     places = [datadir, db_datadir.partial_of(datadir), db_server.DIRECTORY]
     if backups:
         places += [backups, db_server.OF_BACKUPS, db_server.OF_SIDE_COPY, db_server.SIDE_COPY]
+        # An undo sets the accounts of the old data before that is in place.
+        places += [f"{datadir}.before-*"]
     lines = [line for place in places for line in (f"  {place}/ r,", f"  {place}/** rwk,")]
     # The socket has a lock file beside it, and another name while the server starts.
     lines += [f"  {pattern} rw," for path in paths for pattern in (path, f"{path}.lock", f"{path}.new")]

@@ -1,8 +1,4 @@
-"""Databases, accounts and grants: what the pillar wants, what is there, the steps between.
-
-What the pillar does not name is left alone: other databases, other accounts, further hosts and
-further privileges of an account.
-"""
+"""The databases and accounts that the pillar wants, and the steps to its databases. None is ever removed."""
 
 from __future__ import annotations
 
@@ -10,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from hadb_core.database import db_password, db_sql
-from hadb_core.errors import HadbError, Invalid, Refused
-from hadb_core.plan import Plan, Step
+from hadb_core.database import db_sql
+from hadb_core.errors import HadbError, Invalid
+from hadb_core.plan import Step
 
 # Each service's install guide: its databases, and an account of its name with all privileges on them.
 _SERVICES = {
@@ -28,14 +24,9 @@ PRESETS: Mapping[str, Mapping[str, Any]] = {
     for service, databases in _SERVICES.items()
 }
 ACCOUNTS = "hadb:database:accounts"
-KEYS = ("hosts", "grants", "tls", "plugin")
+OTHERS = "hadb:database:other_accounts"
+KEYS = ("hosts", "grants", "tls", "plugin", "admin")
 """What the pillar says of an account, besides its passwords."""
-
-
-# The servers' packages make these, and need them.
-SYSTEM_ACCOUNTS = frozenset(
-    ("root", "mysql", "mariadb.sys", "mysql.sys", "mysql.session", "mysql.infoschema", "debian-sys-maint")
-)
 
 
 @dataclass(frozen=True)
@@ -44,18 +35,22 @@ class Account:
 
     grants
         Database (``*`` for all) to privileges.
-    password_key
-        Where in the pillar its password is.
     tls, plugin
         As in the pillar; ``None`` and ``""`` where that says nothing.
+    passwords
+        By their keys, ``password`` first; only where ``pillar.access`` has filled them in.
+    examples
+        The keys of those that are still as the examples have them.
     """
 
     name: str
     hosts: tuple[str, ...]
     grants: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    password_key: str = ""
     tls: bool | None = None
     plugin: str = ""
+    is_admin: bool = False
+    passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
+    examples: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -64,10 +59,19 @@ class Wanted:
 
     databases
         Name to ``{"charset": ..., "collation": ...}``, each may be missing (the server's default).
+    others, close
+        Names of accounts, as ``other_accounts`` and ``close`` in the pillar.
     """
 
     databases: Mapping[str, Mapping[str, str]]
     accounts: tuple[Account, ...]
+    others: frozenset[str] = frozenset()
+    close: frozenset[str] = frozenset()
+
+    @property
+    def has_admin(self) -> bool:
+        """Whether somebody else may make accounts."""
+        return any(one.is_admin for one in self.accounts)
 
 
 def wanted(presets: Sequence[str], databases: Mapping[str, Any], accounts: Mapping[str, Any]) -> Wanted:
@@ -113,118 +117,28 @@ def faults(database: Mapping[str, Any]) -> list[str]:
     except Invalid as error:
         return list(error.faults)
     return [
-        f"{account.password_key} must be a text: the account needs a password"
+        f"{ACCOUNTS}:{account.name}:password must be a text: the account needs a password"
         for account in complete.accounts
         if not _has_password(accounts.get(account.name))
     ]
 
 
-def plan(facts: Mapping[str, Any], target: Wanted, where: Mapping[str, Any]) -> Plan:
-    """Return the steps from ``facts`` to ``target``.
-
-    facts
-        What ``dbinstance.content`` returns: ``{"databases": {name: {charset, collation}}, "accounts":
-        {"nova@%": {"password": bool, "grants": {database: [privilege, ...]}}}}``.
-    where
-        Arguments that every step hands to its function (``socket``, ``flavour``).
-    """
-    steps = [
-        step
-        for name, options in target.databases.items()
-        for step in _database_steps(name, options, facts["databases"].get(name), where)
-    ]
-    for account in target.accounts:
-        for host in account.hosts:
-            steps += _account_steps(account, host, facts["accounts"].get(f"{account.name}@{host}"), where)
-    if facts.get("no_tls") and (locked_out := [one.path for one in steps if one.args.get("required")]):
-        raise Refused(
-            f"the running server has no TLS, so nobody could log in with {', '.join(locked_out)} required",
-            "set hadb:database:tls, `salt 'db*' state.apply hadb`, `salt-run hadb.pending apply=True`, "
-            "then run this again",
-        )
-    return Plan(tuple(steps), tuple(_remarks(facts, target)))
-
-
-def password_steps(keys: Mapping[str, str], found: Mapping[str, Any], where: Mapping[str, Any]) -> list[Step]:
-    """Return the steps that give existing accounts their passwords; ``keys`` has each one's pillar key."""
+def database_steps(facts: Mapping[str, Any], target: Wanted) -> list[Step]:
+    """Return the steps from what ``db_facts.databases`` has found to the pillar's databases; ``args`` has their SQL."""
     steps = []
-    for who in sorted(keys.keys() & found.keys()):
-        name, _, host = who.rpartition("@")
-        steps += _account_steps(Account(name, (host,), password_key=keys[who]), host, found[who], where)
-    return steps
-
-
-def _database_steps(
-    name: str, options: Mapping[str, str], there: Mapping[str, str] | None, where: Mapping[str, Any]
-) -> list[Step]:
-    args = {
-        **where,
-        "name": name,
-        "charset": options.get("charset", ""),
-        "collation": options.get("collation", ""),
-    }
-    path = f"database {name}"
-    if there is None:
-        return [Step("database_create", path, None, dict(options) or "present", args)]
-    old = {key: there.get(key) for key, value in options.items() if value and there.get(key) != value}
-    if not old:
-        return []
-    return [Step("database_alter", path, old, {key: options[key] for key in old}, args)]
-
-
-def _account_steps(
-    account: Account, host: str, there: Mapping[str, Any] | None, where: Mapping[str, Any]
-) -> list[Step]:
-    who = f"{account.name}@{host}"
-    args = {**where, "name": account.name, "host": host}
-    has = (there or {}).get("plugin")
-    plugin = account.plugin or (has if has == db_password.ED25519 else "")
-    secret = {**args, "password_key": account.password_key, **({"plugin": plugin} if plugin else {})}
-    steps = []
-    if there is None:
-        steps.append(Step("account_create", f"account {who}", None, "present", secret))
-    elif not there["password"]:
-        steps.append(
-            Step("account_password", f"password of {who}", "not as in the pillar", "as in the pillar", secret)
-        )
-    elif plugin and plugin != has:
-        steps.append(Step("account_password", f"plugin of {who}", has, plugin, secret))
-    if account.tls is not None and account.tls != (there or {}).get("tls", False):
-        old, new = ("optional", "required") if account.tls else ("required", "optional")
-        steps.append(Step("account_tls", f"TLS of {who}", old, new, {**args, "required": account.tls}))
-    have = (there or {}).get("grants", {})
-    for database, rights in account.grants.items():
-        held = set(have.get(database, ()))
-        # USAGE is the word for none at all.
-        missing = (
-            () if db_sql.ALL in held else tuple(right for right in rights if right not in {*held, "USAGE"})
-        )
-        if missing:
+    for name, options in target.databases.items():
+        there, path = facts["databases"].get(name), f"database {name}"
+        how = (name, options.get("charset", ""), options.get("collation", ""))
+        if there is None:
             steps.append(
-                Step(
-                    "grant",
-                    f"grant of {who} on {database}",
-                    sorted(held) or None,
-                    list(rights),
-                    {**args, "database": database, "privileges": list(missing)},
-                )
+                Step("create", path, None, dict(options) or "present", {"sql": db_sql.create_database(*how)})
             )
+        elif old := {
+            key: there.get(key) for key, value in options.items() if value and there.get(key) != value
+        }:
+            new = {key: options[key] for key in old}
+            steps.append(Step("alter", path, old, new, {"sql": db_sql.alter_database(*how)}))
     return steps
-
-
-def _remarks(facts: Mapping[str, Any], target: Wanted) -> list[str]:
-    wanted = {f"{account.name}@{host}" for account in target.accounts for host in account.hosts}
-    remarks = []
-    for who, there in facts["accounts"].items():
-        name, _, host = who.rpartition("@")
-        drop = f"DROP USER {db_sql.text(name)}@{db_sql.text(host)};"
-        if there.get("open"):
-            remarks.append(f"Account {who} can log in without a password. Remove it: {drop}")
-        elif who not in wanted and name not in SYSTEM_ACCOUNTS and not there.get("locked"):
-            remarks.append(
-                f"Account {who} is not in the pillar, and can still log in. If nobody needs it: {drop}"
-            )
-    return remarks + collations(facts)
 
 
 def collations(facts: Mapping[str, Any]) -> list[str]:
@@ -254,9 +168,11 @@ def _account(name: str, draft: Mapping[str, Any], found: list[str]) -> Account |
     except Invalid as error:
         found += [f"{ACCOUNTS}:{name}: {fault}" for fault in error.faults]
         return None
-    return Account(
-        name, tuple(hosts), grants, f"{ACCOUNTS}:{name}:password", draft.get("tls"), draft.get("plugin", "")
-    )
+    if is_admin := bool(draft.get("admin")):
+        grants = {db_sql.EVERYWHERE: (db_sql.ALL, db_sql.GRANT_OPTION)}
+    # The server stores hosts in small letters.
+    hosts = tuple(dict.fromkeys(host.lower() for host in hosts))
+    return Account(name, hosts, grants, draft.get("tls"), draft.get("plugin", ""), is_admin)
 
 
 def _has_password(options: Any) -> bool:

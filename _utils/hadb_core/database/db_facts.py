@@ -8,19 +8,13 @@ from __future__ import annotations
 import datetime
 import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from hadb_core.database import db_log, db_password, db_settings, db_sql
+from hadb_core.database import db_log, db_settings, db_sql
 from hadb_core.errors import Unreadable
 
-Check = Callable[[str, str, list[bytes]], "bool | None"]
-
-COLUMNS = """SELECT JSON_OBJECT('kind', 'column', 'table', TABLE_NAME, 'name', COLUMN_NAME)
- FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME IN ('db', 'user')
- AND COLUMN_NAME LIKE '%\\_priv';
-"""
-_DATABASES = """SELECT JSON_OBJECT('kind', 'database', 'name', SCHEMA_NAME,
+DATABASES = """SELECT JSON_OBJECT('kind', 'database', 'name', SCHEMA_NAME,
  'charset', DEFAULT_CHARACTER_SET_NAME, 'collation', DEFAULT_COLLATION_NAME) FROM information_schema.SCHEMATA;
 """
 # A table of each of Nova's databases. For a table's name the server opens that one alone; for a collation it opens all that there
@@ -39,33 +33,6 @@ COLLATIONS: Mapping[str, str] = {
     ),
     "mysql": "",
 }
-_ACCOUNTS: Mapping[str, str] = {
-    "mariadb": """SELECT JSON_OBJECT('kind', 'account', 'name', User, 'host', Host,
- 'plugin', JSON_VALUE(Priv, '$.plugin'), 'stored', HEX(JSON_VALUE(Priv, '$.authentication_string')),
- 'tls', COALESCE(JSON_VALUE(Priv, '$.ssl_type'), 0) > 0,
- 'others', JSON_EXISTS(Priv, '$.auth_or'), 'also', JSON_EXTRACT(Priv, '$.auth_or'), 'locked', COALESCE(JSON_VALUE(Priv, '$.account_locked'), 0))
- FROM mysql.global_priv WHERE COALESCE(JSON_VALUE(Priv, '$.is_role'), 0) = 0;
-SELECT JSON_OBJECT('kind', 'no tls') FROM DUAL WHERE @@have_ssl <> 'YES';
-""",
-    "mysql": """SELECT JSON_OBJECT('kind', 'account', 'name', User, 'host', Host, 'plugin', plugin,
- 'stored', HEX(authentication_string), 'others', 0, 'also', IF(User_attributes->'$.additional_password' IS NULL, JSON_ARRAY(),
- JSON_ARRAY(JSON_OBJECT('plugin', plugin, 'authentication_string', User_attributes->>'$.additional_password'))),
- 'locked', account_locked = 'Y', 'tls', ssl_type <> '') FROM mysql.user;
-""",
-}
-# Privileges that have no column in mysql.user are here only.
-_RIGHTS = """SELECT JSON_OBJECT('kind', 'right', 'who', GRANTEE, 'name', PRIVILEGE_TYPE) FROM information_schema.USER_PRIVILEGES
- WHERE PRIVILEGE_TYPE <> 'USAGE';
-"""
-# Columns of mysql.db and mysql.user whose privilege is not the column's name in words.
-_PRIVILEGES: Mapping[str, str] = {
-    "Create_tmp_table_priv": "CREATE TEMPORARY TABLES",
-    "Show_db_priv": "SHOW DATABASES",
-    "Repl_slave_priv": "REPLICATION SLAVE",
-    "Repl_client_priv": "REPLICATION CLIENT",
-    "Grant_priv": "GRANT OPTION",
-}
-PASSWORD_PLUGINS = ("mysql_native_password", "caching_sha2_password", "sha256_password", "")
 HEALTH = """SELECT JSON_OBJECT('version', VERSION(), 'log', @@log_error, 'read_only', @@read_only + 0, 'datadir', @@datadir,
  'max_connections', @@max_connections, 'connections', (SELECT COUNT(*) FROM information_schema.PROCESSLIST));
 """
@@ -137,58 +104,20 @@ def rows(output: str, tool: str) -> list[dict[str, Any]]:
     return found
 
 
-def content_sql(flavour: str, columns: Sequence[Mapping[str, Any]]) -> str:
-    """Return the query for databases, accounts and grants, given the rows of :data:`COLUMNS`."""
-    return (
-        _DATABASES
-        + COLLATIONS[flavour]
-        + _ACCOUNTS[flavour]
-        + _RIGHTS
-        + _grants("db", "Db", columns)
-        + _grants("user", "'*'", columns)
-    )
-
-
-def content(flavour: str, found: Iterable[Mapping[str, Any]], check: Check) -> dict[str, Any]:
-    """Return ``{"databases": {...}, "accounts": {"nova@%": {...}}}`` without any stored password.
+def databases(found: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+    """Return ``{"databases": {name: {"charset", "collation"}}}`` of the rows of :data:`DATABASES` and :data:`COLLATIONS`.
 
     Of MariaDB also ``general``, those of Nova's databases with tables in ``utf8mb3_general_ci``, and ``new_tables``, the collations
-    that new ones get, where there are any, and ``no_tls`` where it speaks none.
-
-    check
-        ``(account, plugin, stored)`` -> whether the stored forms are of the passwords wanted, ``None`` if
-        none is wanted for this account.
+    that new ones get, where there are any.
     """
-    facts: dict[str, Any] = {"databases": {}, "accounts": {}}
-    grants: list[Mapping[str, Any]] = []
-    rights: dict[str, set[str]] = {}
+    facts: dict[str, Any] = {"databases": {}}
     for row in found:
         if row["kind"] == "database":
             facts["databases"][row["name"]] = {"charset": row["charset"], "collation": row["collation"]}
-        elif row["kind"] == "account":
-            facts["accounts"][f"{row['name']}@{row['host']}"] = _account(row, check)
         elif row["kind"] == "new tables":
             facts["new_tables"] = row["value"]
-        elif row["kind"] == "no tls":
-            facts["no_tls"] = True
         elif row["kind"] == "tables":
             facts.setdefault("general", []).append(row["name"])
-        elif row["kind"] == "right":
-            # 'nova'@'%', whatever is in the name.
-            rights.setdefault("@".join(row["who"][1:-1].rsplit("'@'", 1)), set()).add(row["name"])
-        else:
-            grants.append(row)
-    for row in grants:
-        who = f"{row['name']}@{row['host']}"
-        held = _held(row["rights"])
-        if held and who in facts["accounts"]:
-            database = row["database"].replace("\\_", "_").replace("\\%", "%")
-            facts["accounts"][who]["grants"][database] = held
-    for who, names in rights.items():
-        if who in facts["accounts"]:
-            everywhere = facts["accounts"][who]["grants"]
-            held = everywhere.get(db_sql.EVERYWHERE, [])
-            everywhere[db_sql.EVERYWHERE] = held if db_sql.ALL in held else sorted(names.union(held))
     return facts
 
 
@@ -238,45 +167,3 @@ def full(log: str, now: datetime.datetime) -> str:
         ):
             return found[2].strip()
     return ""
-
-
-def _grants(table: str, database: str, columns: Sequence[Mapping[str, Any]]) -> str:
-    rights = [row["name"] for row in columns if row["table"] == table]
-    pairs = ", ".join(f"{db_sql.text(name)}, {db_sql.identifier(name)} = 'Y'" for name in rights)
-    return (
-        f"SELECT JSON_OBJECT('kind', 'grant', 'name', User, 'host', Host, 'database', {database}, "
-        f"'rights', JSON_OBJECT({pairs})) FROM mysql.{table};\n"
-    )
-
-
-def _account(row: Mapping[str, Any], check: Check) -> dict[str, Any]:
-    stored = bytes.fromhex(row["stored"] or "")
-    plugin = row["plugin"] or ""
-    bare = not stored and plugin in PASSWORD_PLUGINS and not row["others"]
-    return {
-        "plugin": plugin,
-        "password": check(f"{row['name']}@{row['host']}", plugin, [stored, *_also(row)]),
-        "open": not int(row["locked"]) and (bare or not row["name"]),
-        "locked": bool(int(row["locked"])),
-        **({"tls": True} if row.get("tls") else {}),
-        "grants": {},
-    }
-
-
-def _also(row: Mapping[str, Any]) -> Iterator[bytes]:
-    """Yield the further passwords that let an account in, as they are stored."""
-    methods = row.get("also") or ()
-    for method in json.loads(methods) if isinstance(methods, str) else methods:
-        if method.get("plugin") in (db_password.NATIVE, db_password.SHA2, db_password.ED25519):
-            yield str(method.get("authentication_string", "")).encode()
-
-
-def _held(rights: Mapping[str, Any]) -> list[str]:
-    named = {column: bool(given) for column, given in rights.items() if column != "Grant_priv"}
-    if named and all(named.values()):
-        return [db_sql.ALL]
-    return sorted(_privilege(column) for column, given in named.items() if given)
-
-
-def _privilege(column: str) -> str:
-    return _PRIVILEGES.get(column, column.removesuffix("_priv").replace("_", " ").upper())

@@ -78,6 +78,19 @@ def remote_client(program: str, host: str, port: int, seconds: int, sql: str) ->
     ]
 
 
+def account_client(program: str, socket: str, sql: str) -> list[str]:
+    """Return the same for the local socket."""
+    tls = ["--skip-ssl"] if program.endswith("mariadb") else []
+    return [
+        program,
+        "--defaults-file=/dev/stdin",
+        "--protocol=socket",
+        f"--socket={socket}",
+        *tls,
+        f"--execute={sql}",
+    ]
+
+
 def initialise(flavour: str, datadir: str, user: str, config: str) -> list[str]:
     """Return the command line that makes an instance in an empty directory."""
     if flavour == "mysql":

@@ -21,6 +21,7 @@ PREAMBLE = (
 
 LONGEST_IDENTIFIER = 64  # characters, both servers ("Identifier Names")
 ALL = "ALL PRIVILEGES"
+GRANT_OPTION = "GRANT OPTION"
 EVERYWHERE = "*"  # as the database of a grant: *.*
 # What a server takes, and calls otherwise.
 _SPELT = {"ALL": ALL, "REPLICA MONITOR": "SLAVE MONITOR"}
@@ -50,6 +51,11 @@ def identifier(name: str) -> str:
                 "not ending in a space"
             ]
         )
+    return quoted(name)
+
+
+def quoted(name: str) -> str:
+    """Return a name or pattern that the server has given, in backquotes."""
     return "`" + name.replace("`", "``") + "`"
 
 
@@ -88,8 +94,8 @@ def privileges(wanted: str | Iterable[str]) -> tuple[str, ...]:
     named = {_SPELT.get(word, word) for word in named}
     faults = [f"{word!r} is not a privilege" for word in sorted(named) if not _PRIVILEGE.fullmatch(word)]
     faults += [
-        f"{word} is not granted by hadb: an application account must not pass on its privileges"
-        for word in sorted(named & {"GRANT OPTION", "PROXY"})
+        f"{word} is not granted by hadb: only an account with `admin: true` passes its privileges on"
+        for word in sorted(named & {GRANT_OPTION, "PROXY"})
     ]
     if faults or not named:
         raise Invalid(faults or ["a grant needs at least one privilege"])
@@ -106,9 +112,29 @@ def alter_database(name: str, charset: str = "", collation: str = "") -> str:
     return f"ALTER DATABASE {identifier(name)}{_charset(charset, collation)};\n"
 
 
-def grant(name: str, host: str, database: str, wanted: Iterable[str]) -> str:
-    """Return ``GRANT ... ON ... TO ...;``."""
-    return f"GRANT {', '.join(privileges(wanted))} ON {scope(database)} TO {account(name, host)};\n"
+def grant(who: str, on: str, rights: Iterable[str]) -> str:
+    """Return ``GRANT ... ON ... TO ...;``. ``who`` and ``on`` are SQL, as from :func:`account` and :func:`scope`."""
+    named = sorted(set(rights) - {GRANT_OPTION}) or ["USAGE"]
+    return f"GRANT {', '.join(named)} ON {on} TO {who}{' WITH GRANT OPTION' if GRANT_OPTION in rights else ''};\n"
+
+
+def revoke(who: str, on: str, rights: Iterable[str]) -> str:
+    """Return the opposite of :func:`grant`."""
+    return f"REVOKE {', '.join(sorted(rights))} ON {on} FROM {who};\n"
+
+
+def revoke_role(name: str, host: str, role: str, role_host: str | None) -> str:
+    """Return what takes a role from an account. Only MySQL's roles have a host."""
+    if role_host is not None:
+        return f"REVOKE {text(role)}@{text(role_host)} FROM {text(name)}@{text(host)};\n"
+    # MariaDB lets only a role's own administrators revoke it, and root may be none of them.
+    row = f"User = {text(name)} AND Host = {text(host)} AND Role = {text(role)}"
+    return f"DELETE FROM mysql.roles_mapping WHERE {row};\nFLUSH PRIVILEGES;\n"
+
+
+def lock(who: str, is_locked: bool) -> str:
+    """Return what refuses an account's logins, or admits them again."""
+    return f"ALTER USER {who} ACCOUNT {'LOCK' if is_locked else 'UNLOCK'};\n"
 
 
 def option_file(group: str, options: dict[str, str]) -> str:
@@ -117,14 +143,12 @@ def option_file(group: str, options: dict[str, str]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def require_tls(name: str, host: str, required: bool) -> str:
+def require_tls(who: str, required: bool) -> str:
     """Return what lets an account log in over TLS only, or in any way."""
-    return f"ALTER USER {account(name, host)} REQUIRE {'SSL' if required else 'NONE'};\n"
+    return f"ALTER USER {who} REQUIRE {'SSL' if required else 'NONE'};\n"
 
 
-def create_account(
-    flavour: str, name: str, host: str, stored: bytes, *before: bytes, plugin: str = ""
-) -> str:
+def create_account(flavour: str, who: str, stored: bytes, *before: bytes, plugin: str = "") -> str:
     """Return what makes an account. It fails for one that exists: somebody made it meanwhile.
 
     stored, before
@@ -132,12 +156,12 @@ def create_account(
     plugin
         That they are of; by default the server's usual one.
     """
-    return _let_in("CREATE", flavour, account(name, host), plugin, stored, *before)
+    return _let_in("CREATE", flavour, who, plugin, stored, *before)
 
 
-def alter_account(flavour: str, name: str, host: str, stored: bytes, *before: bytes, plugin: str = "") -> str:
+def alter_account(flavour: str, who: str, stored: bytes, *before: bytes, plugin: str = "") -> str:
     """Return what gives an account these passwords and no other; as :func:`create_account`."""
-    return _let_in("ALTER", flavour, account(name, host), plugin, stored, *before)
+    return _let_in("ALTER", flavour, who, plugin, stored, *before)
 
 
 def _let_in(verb: str, flavour: str, who: str, plugin: str, stored: bytes, *before: bytes) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
@@ -13,7 +14,13 @@ from hadb_core.errors import CommandFailed, NotReady, Refused
 from hadb_core.process import RunAll, run
 
 _SET_ONLINE = "/run/hadb/set-online"
+# Access denied, with a password or without; no account for this host; locked, in MariaDB and in MySQL.
+_LOGIN_REFUSED = re.compile(r"ERROR (1045|1698|1130|4151|3118) ")
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+class RootRefused(Refused):
+    """The server does not let hadb log in."""
 
 
 def which(names: Sequence[str]) -> str:
@@ -109,10 +116,10 @@ def _answer(run_all: RunAll, argv: Sequence[str], sql: str, **how: Any) -> str:
     try:
         return run(run_all, argv, stdin=db_sql.PREAMBLE + sql, **how).out
     except CommandFailed as error:
-        if "ERROR 1045 " in error.err:
-            raise Refused(
-                "the database requires a password for root, so hadb cannot log in",
-                "log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; "
-                "(MySQL: IDENTIFIED WITH auth_socket)",
+        if _LOGIN_REFUSED.search(error.err):
+            raise RootRefused(
+                f"hadb cannot log in to the database as root: {db_server.said(error.err)}",
+                "log in on this node with root's password, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA "
+                "unix_socket; (MySQL: IDENTIFIED WITH auth_socket). Without one: docs/runbook.md#root-unusable",
             ) from None
         raise CommandFailed(argv, error.code, "", db_server.said(error.err)) from None

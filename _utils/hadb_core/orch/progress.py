@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from hadb_core.orch import remote
+from hadb_core.orch.step import warnings
 from hadb_core.resources import PROGRESS
 
 # Functions that are hadb's phases; `saltutil.find_job` and other housekeeping are not shown.
@@ -131,6 +132,7 @@ def summary(states: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
         if any(one["result"] is None for one in steps)
         else "ok",
     }
+    shown |= warnings([states])
     # What follows a failed step only says so; the first failure is the reason.
     for one in failed[:1]:
         shown["failed"] = {

@@ -30,6 +30,7 @@ TOPICS = {
     "sbd": ("sbd",),
     "placement": ("cluster", "volume", "system"),
     "clients": ("clients",),
+    "access": ("access",),
     "takeover": ("unfit", "certificates"),
 }
 
@@ -363,6 +364,13 @@ def _clients(document: Document, facts: Facts) -> Iterator[Finding]:
                 )
 
 
+def of_access(facts: Facts) -> Iterator[Finding]:
+    """Yield where who can log in, or what each may do, is not as the pillar says."""
+    for node, known in facts.items():
+        for one in () if is_error(known.get("access")) else known.get("access", ()):
+            yield Finding(node, "access", "", one["found"], one["remedy"])
+
+
 _PROOFS: dict[str, Callable[[Document, Facts], Iterator[Finding]]] = {
     "nodes": preflight.lasting,
     "volume": _volume,
@@ -373,5 +381,6 @@ _PROOFS: dict[str, Callable[[Document, Facts], Iterator[Finding]]] = {
     "sbd": _sbd,
     "placement": _placement,
     "clients": _clients,
+    "access": lambda document, facts: of_access(facts),
     "takeover": lambda document, facts: iter(takeover.findings(facts)),
 }

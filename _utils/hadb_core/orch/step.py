@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from hadb_core.orch import remote
@@ -29,14 +29,20 @@ def outcome(nodes: Mapping[str, str], answered: Mapping[str, Any], test: bool) -
     ]
     changed = [minion for minion, states in ran.items() if any(one.get("changes") for one in states.values())]
     shown = {minion: states for minion, states in ran.items() if minion in (*failed, *changed)}
-    changes = {"out": "highstate", "ret": shown} if shown else {}
+    told = {"changes": {"out": "highstate", "ret": shown} if shown else {}, **warnings(ran.values())}
     if failed or without_states:
         reasons = [
             f"Run failed on minions: {', '.join(failed)}" if failed else "",
             remote.told(without_states),
         ]
-        return {"result": False, "changes": changes, "comment": "\n".join(filter(None, reasons))}
+        return {"result": False, **told, "comment": "\n".join(filter(None, reasons))}
     if not changed:
-        return {"result": True, "changes": {}, "comment": f"No changes on {', '.join(ran)}"}
+        return {"result": True, **told, "comment": f"No changes on {', '.join(ran)}"}
     comment = f"{'Would change' if test else 'Changed'} {', '.join(changed)}"
-    return {"result": None if test else True, "changes": changes, "comment": comment}
+    return {"result": None if test else True, **told, "comment": comment}
+
+
+def warnings(of_nodes: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:
+    """Return the warnings of states as a part of a result. Salt shows those of the master's own states only."""
+    found = [one for states in of_nodes for state in states.values() for one in state.get("warnings", ())]
+    return {"warnings": list(dict.fromkeys(found))} if found else {}

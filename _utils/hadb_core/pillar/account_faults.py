@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hadb_core.database import db_content, db_password, db_sql
+from hadb_core.database import db_accounts, db_content, db_hosts, db_password, db_sql
 from hadb_core.pillar import server_settings
 from hadb_core.pillar.readers import flag
 from hadb_core.pillar.wording import fault, line, written
@@ -41,7 +41,17 @@ def faults(database: Mapping[str, Any]) -> Iterator[str]:
         yield f"{path}:{name}: {needed}; write `{name}: {{password: '...'}}`"
     if "root" in accounts:
         yield f"{path}:root: root is managed by hadb and can log in at the local socket only; remove it"
+    if db_accounts.MARK in accounts:
+        yield f"{path}:{db_accounts.MARK}: is the name of hadb's own role; rename the account"
+    others, close = set(database.get("other_accounts", ())), set(database.get("close", ()))
+    for name in sorted(others & {*accounts, *close}):
+        where = path if name in accounts else "hadb:database:close"
+        yield f"{db_content.OTHERS}: has {name}, which is also in {where}; remove it from one of them"
+    for name in sorted(close & db_accounts.SYSTEM - set(accounts)):
+        yield f"hadb:database:close: has {name}, which the server needs; remove it"
     for name, account in accounts.items():
+        if account.get("admin"):
+            yield from _admin(f"{path}:{name}", account)
         if name != "root":
             yield from _grants(f"{path}:{name}:grants", account.get("grants", {}))
         offered = db_password.PLUGINS[database["flavour"]]
@@ -54,11 +64,17 @@ def remarks(database: Mapping[str, Any]) -> Iterator[str]:
     """Yield what of the accounts cannot be meant, but costs no database: a site that has it goes on."""
     presets = [db_content.PRESETS[name] for name in database["presets"]]
     known = {one for preset in presets for one in preset["databases"]} | set(database["databases"])
+    if close := database.get("close"):
+        yield (
+            f"hadb:database:close: a mistake in the pillar would cut the clients of {', '.join(close)} off; "
+            "remove this line once it is applied"
+        )
     for name, account in database["accounts"].items():
         path = f"hadb:database:accounts:{name}"
         if account.get("old_password"):
             yield f"{path}:old_password: still works; remove this line when all clients have the new password"
-        if not account.get("grants") and name not in {preset["account"] for preset in presets}:
+        has_rights = account.get("admin") or name in {preset["account"] for preset in presets}
+        if not account.get("grants") and not has_rights:
             yield f"{path}:grants: is missing, so the account may do nothing; write `grants: {{{written(name)}: ALL PRIVILEGES}}`"
         for other in set(account.get("grants", ())) - known:
             for near in difflib.get_close_matches(other, known, 1, 0.8):
@@ -68,6 +84,17 @@ def remarks(database: Mapping[str, Any]) -> Iterator[str]:
                 )
         if not _names_work(database["settings"]):
             yield from _hosts(f"{path}:hosts", account.get("hosts", ()))
+
+
+def _admin(path: str, account: Mapping[str, Any]) -> Iterator[str]:
+    hosts = account.get("hosts")
+    if not hosts or any(map(db_hosts.is_everywhere, hosts)):
+        wrong = (
+            f"{f'is {hosts}' if hosts else 'is missing'}, but an administrator logs in from named hosts only"
+        )
+        yield fault(f"{path}:hosts", wrong, "hosts: [10.20.0.21, 10.20.0.22]")
+    if account.get("grants"):
+        yield f"{path}:grants: an administrator has all privileges; remove either `grants` or `admin`"
 
 
 def _grants(path: str, grants: Mapping[str, str]) -> Iterator[str]:

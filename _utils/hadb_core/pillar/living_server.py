@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hadb_core.database import db_content, db_password, db_settings, db_sql
+from hadb_core.database import db_accounts, db_content, db_password, db_settings, db_sql
 from hadb_core.pillar import account_faults, validate
 from hadb_core.pillar.schema_database import ACCOUNT, DATABASE
 from hadb_core.pillar.schema_kinds import NAME
@@ -45,6 +45,10 @@ def database(told: Mapping[str, Any], params: Mapping[str, str]) -> dict[str, An
         for key, word in (("socket", "socket"), ("pid_file", "pid_file"), ("error_log", "log_error"))
     }
     accounts: dict[str, Any] = dict(_accounts(server["accounts"])) if server else {"nova": {"password": TODO}}
+    strangers = (
+        who.rpartition("@")[0] for who, there in server.get("accounts", {}).items() if _is_in_use(there)
+    )
+    others = sorted(set(strangers) - {*accounts, ""})
     granted = accounts.get("nova", {}).get("grants", {})
     is_as_preset = not server or all(granted.get(name) == db_sql.ALL for name in _NOVA["databases"])
     return {
@@ -57,6 +61,7 @@ def database(told: Mapping[str, Any], params: Mapping[str, str]) -> dict[str, An
         "settings": _settings(told["options"], variables, server.get("set", ()), flavour),
         **({} if is_as_preset else {"presets": []}),
         "accounts": accounts,
+        **({"other_accounts": others} if others else {}),
     }
 
 
@@ -96,34 +101,40 @@ def _settings(
 
 
 def _accounts(accounts: Mapping[str, Mapping[str, Any]]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield each account with what holds for all its hosts. What the pillar cannot say is left alone."""
+    """Yield each account of which the pillar can say all, since a run takes away what it does not say."""
     names: dict[str, dict[str, Mapping[str, Any]]] = {}
     for who, there in accounts.items():
         name, _, host = who.rpartition("@")
-        has_password = (
-            there["plugin"] in (db_password.NATIVE, db_password.ED25519, db_password.SHA2)
-            and not there["open"]
-        )
-        is_plain = re.fullmatch(NAME, name) and not validate.faults([host], ACCOUNT["properties"]["hosts"])
-        if has_password and is_plain and not there["locked"] and name not in db_content.SYSTEM_ACCOUNTS:
+        if not there["locked"] and name not in db_accounts.SYSTEM and re.fullmatch(NAME, name):
             names.setdefault(name, {})[host] = there
     for name, hosts in sorted(names.items()):
-        grants = dict(_common([there["grants"] for there in hosts.values()]))
-        yield name, {
-            "password": TODO,
-            "hosts": sorted(hosts),
-            **({"grants": grants} if grants else {}),
-            **({"tls": True} if all(there.get("tls") for there in hosts.values()) else {}),
-            **({"plugin": db_password.ED25519}
-               if all(there["plugin"] == db_password.ED25519 for there in hosts.values()) else {}),
-        }  # fmt: skip
+        first, *others = hosts.values()
+        is_plain = not validate.faults(list(hosts), ACCOUNT["properties"]["hosts"])
+        is_uniform = all((one["grants"], one["tls"]) == (first["grants"], first["tls"]) for one in others)
+        if is_plain and is_uniform and all(map(_can_be_said, hosts.values())):
+            grants = {database: ", ".join(rights) for database, rights in first["grants"].items()}
+            has_ed25519 = all(there["plugin"] == db_password.ED25519 for there in hosts.values())
+            said = {"grants": grants, "tls": first["tls"], "plugin": has_ed25519 and db_password.ED25519}
+            yield (
+                name,
+                {"password": TODO, "hosts": sorted(hosts), **{key: one for key, one in said.items() if one}},
+            )
 
 
-def _common(grants: list[Mapping[str, list[str]]]) -> Iterator[tuple[str, str]]:
-    for database in grants[0]:
-        known = account_faults.PRIVILEGES | (
-            account_faults.SERVER_WIDE if database == db_sql.EVERYWHERE else set()
+def _can_be_said(there: Mapping[str, Any]) -> bool:
+    has_password = there["plugin"] in (db_password.NATIVE, db_password.ED25519, db_password.SHA2)
+    known = account_faults.PRIVILEGES - {db_sql.GRANT_OPTION}
+    return (
+        has_password
+        and not (there["open"] or there["more"])
+        and all(
+            re.fullmatch(ACCOUNT["properties"]["grants"]["names"], database)
+            and set(rights)
+            <= known | (account_faults.SERVER_WIDE if database == db_sql.EVERYWHERE else set())
+            for database, rights in there["grants"].items()
         )
-        rights = known.intersection(*(of.get(database, ()) for of in grants)) - {"GRANT OPTION"}
-        if rights and re.fullmatch(ACCOUNT["properties"]["grants"]["names"], database):
-            yield database, ", ".join(sorted(rights))
+    )
+
+
+def _is_in_use(there: Mapping[str, Any]) -> bool:
+    return not (there["locked"] or there["local"] or there["open"])

@@ -29,6 +29,8 @@ _VALUE: Schema = {
     "example": 1,
 }
 
+_ACCOUNT_NAME = text("An account's name, without a host.", r"^[^\n@]{1,128}$", "a name without @", "heat")
+
 ACCOUNT = record(
     "A database account.",
     {
@@ -45,7 +47,10 @@ ACCOUNT = record(
             ),
             minItems=1,
         ),
-        "tls": flag("true: it logs in over TLS only (`REQUIRE SSL`). Left out: stays as it is."),
+        "tls": flag("true: it logs in over TLS only (`REQUIRE SSL`). Left out: false."),
+        "admin": flag(
+            "true: a deployment tool's account, with all privileges and the right to pass them on. It needs `hosts`."
+        ),
         "plugin": choice(
             "Authentication plugin. Left out: the server's usual one; an account that has ed25519 keeps it.",
             "mysql_native_password",
@@ -170,6 +175,13 @@ DATABASE = record(
         },
         "accounts": mapping("Accounts; each preset needs that of its service, such as `nova`.", ACCOUNT)
         | {"example": {"nova": {"password": "..."}}},
+        "other_accounts": listing(
+            "Accounts that somebody else keeps; hadb leaves them alone.", _ACCOUNT_NAME
+        ),
+        "close": listing(
+            "Accounts whose access may be closed although it is in use; those sessions end. Remove it after the run.",
+            _ACCOUNT_NAME,
+        ),
     },
     ("accounts",),
 )

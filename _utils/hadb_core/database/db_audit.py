@@ -1,0 +1,125 @@
+"""Who has access that the pillar does not explain, and that no run closes by itself."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+
+from hadb_core.database import db_access, db_accounts, db_hosts, db_sql
+from hadb_core.database.db_access import CODE, Facts
+from hadb_core.database.db_accounts import Held
+from hadb_core.database.db_content import OTHERS, Wanted
+from hadb_core.findings import Finding, finding
+
+ROOT = "root-unusable"
+PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
+    "pillar",
+    "administrator",
+    "other_accounts",
+    "unknown",
+    "locked",
+)
+_ROOT = "'root'@'localhost'"
+_NAMELESS = "DELETE FROM mysql.db WHERE User = ''; FLUSH PRIVILEGES"
+
+
+def keepers(accounts: Sequence[Held], target: Wanted) -> dict[str, list[Held]]:
+    """Return the accounts by who answers for them. The server's own local ones are left out."""
+    ours = {*(one.name for one in target.accounts), *(one.name for one in accounts if one.is_marked)}
+    found: dict[str, list[Held]] = {keeper: [] for keeper in (PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED)}
+    for one in accounts:
+        if not one.methods or (one.is_local and one.name not in ours):
+            continue
+        if one.is_locked:
+            keeper = LOCKED
+        elif one.name in target.others:
+            keeper = OTHER
+        elif one.name in ours:
+            keeper = PILLAR
+        else:
+            # No deployment tool needs a second root.
+            keeper = ADMINISTRATOR if target.has_admin and one.name not in db_accounts.SYSTEM else UNKNOWN
+        found[keeper].append(one)
+    return found
+
+
+def listing(accounts: Sequence[Held], target: Wanted) -> dict[str, dict[str, str]]:
+    """Return what each account may do, by who answers for it."""
+    kept = keepers(accounts, target)
+    return {keeper: {str(one): _rights(one) for one in some} for keeper, some in kept.items() if some}
+
+
+def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
+    """Yield the accounts and grants of which an auditor would not learn from the pillar."""
+    kept = keepers(accounts, target)
+    for one in accounts:
+        if one.needs_no_password and one not in kept[PILLAR]:
+            mend = f"DROP USER {one.sql}" if not one.is_local else f"ALTER USER {one.sql} ACCOUNT LOCK"
+            if (one.name, one.host) != ("root", db_hosts.LOCAL):
+                yield finding(CODE, f"account {one} needs no password", f"give it one, or run `{mend}`")
+        elif one in kept[UNKNOWN] and one.name not in target.close:
+            by_hand = one.name in db_accounts.SYSTEM or not one.name.isidentifier()
+            lock = (
+                f"ALTER USER {one.sql} ACCOUNT LOCK"
+                if by_hand
+                else f"salt-run hadb.accounts apply=True close={one.name}"
+            )
+            yield finding(
+                CODE,
+                f"account {one} is not in the pillar, and can log in",
+                f"`{lock}` locks it; to keep it, add it to the pillar's accounts or to {OTHERS}",
+            )
+        elif not one.methods and one.name in ("", "PUBLIC") and (one.grants or one.roles):
+            mend = "REVOKE ALL PRIVILEGES, GRANT OPTION FROM PUBLIC" if one.name else _NAMELESS
+            yield finding(CODE, f"every account has {_rights(one)}", f"run `{mend}`")
+
+
+def root(accounts: Iterable[Held]) -> Iterator[Finding]:
+    """Yield why hadb could not use root after the grant tables are read again, and how to mend that before."""
+    there = next((one for one in accounts if (one.name, one.host) == ("root", db_hosts.LOCAL)), Held("", ""))
+    everywhere = there.grants.get("*.*")
+    faults = {
+        "is missing": not there.methods,
+        "cannot log in by its socket": not any(one.plugin in db_accounts.BY_SOCKET for one in there.methods),
+        "is locked": there.is_locked,
+        "has expired": there.is_expired,
+        "requires TLS": bool(there.tls),
+        "lacks privileges": not (
+            everywhere and everywhere.is_all and db_sql.GRANT_OPTION in everywhere.privileges
+        ),
+    }
+    if wrong := next((words for words, holds in faults.items() if holds), ""):
+        yield finding(
+            ROOT,
+            f"in the grant tables root@localhost {wrong}, so hadb cannot work after the server's next start",
+            "do not restart the server or flush its privileges; docs/runbook.md#root-unusable has the statements",
+        )
+
+
+def stale_cells(facts: Facts, target: Wanted, addresses: Collection[str]) -> Iterator[Finding]:
+    """Yield the cells that this server would refuse. ``addresses`` are its own; a cell may be on another server."""
+    passwords = {one.name: one.passwords.values() for one in target.accounts}
+    for cell in facts.cells:
+        is_refused = not any(one.accepts(cell.password) for one in facts.accounts if one.name == cell.user)
+        is_ours = cell.host in (*addresses, "{hostname}") and cell.user in passwords
+        if is_ours and is_refused and cell.password not in passwords[cell.user]:
+            found = f"Nova's {cell} holds a password that {cell.user} does not have"
+            yield finding(CODE, found, f"run {cell.remedy} and restart Nova's services")
+
+
+def undone(changes: Iterable[db_access.Change]) -> Iterator[Finding]:
+    """Yield what a run would change of anybody's access."""
+    for one in changes:
+        if one.does is not db_access.Does.MARK:
+            yield finding(CODE, f"not as the pillar says: {one}", "`salt-run hadb.accounts apply=True`")
+
+
+def _rights(account: Held) -> str:
+    places: dict[str, list[str]] = {}
+    for grant in account.grants.values():
+        places.setdefault(", ".join(grant.words()), []).append(
+            ".".join(filter(None, (grant.database, grant.part)))
+        )
+    said = [f"{words} on {', '.join(some)}" for words, some in places.items()]
+    said += [f"role {role}" for role, _ in sorted(account.roles)]
+    said += [f"proxy for {name}@{host}" for name, host in sorted(account.proxies)]
+    return "; ".join([*(said or ["no privileges"]), *(["TLS only"] if account.tls else [])])
