@@ -16,6 +16,7 @@ from hadblab import ssh
 from scenario import file_server
 from scenario.client.api_users import Users
 from scenario.client.writer import Writer
+from scenario.faults import faults_secured
 from scenario.faults.faults import PIDS
 from scenario.faults.faults_monitor import without_salt
 from scenario.formula import pillars
@@ -364,10 +365,14 @@ def test_a_snapshot_of_a_local_directory_is_fetched_onto_nfs(site: Lab, tmp_path
 
 
 def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path) -> None:
-    in_glance(
-        site,
-        "CREATE OR REPLACE USER replica IDENTIFIED BY 'change-me-replica'; GRANT REPLICATION SLAVE ON *.* TO replica",
+    account = {"password": Replica.PASSWORD, "tls": True, "grants": {"*": "REPLICATION SLAVE"}}
+    pillars.send(site, _PILLAR | {faults_secured.KEY: faults_secured.TLS})
+    site.repair()
+    site.runner("pending", "apply=True")
+    pillars.send(
+        site, _PILLAR | {faults_secured.KEY: faults_secured.TLS, "hadb:database:accounts:replica": account}
     )
+    assert "account replica@%: none -> present" in site.runner("accounts", "apply=True")["changed"]
     name = site.runner("backup")["result"].split()[1]
     replica = Replica("trixie", tmp_path / "replica").prepare(Replica.PAGE, slave_net_timeout=10)
     replica.inside = site.inside([])
@@ -376,7 +381,7 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
     subprocess.run(["tar", "-C", replica.share, "-xz"], input=packed, check=True)
     rows = "SELECT GROUP_CONCAT(id ORDER BY id) FROM glance.images"
     try:
-        replica.seed(name, site.vip["address"], 3306)
+        replica.seed(name, site.vip["address"], 3306, faults_secured.TLS["ca"])
         fork = in_glance(site, "INSERT INTO images VALUES (300); SELECT @@last_gtid")
         site.verb("power", home_of(site), "reset")
         in_glance(site, "INSERT INTO images VALUES (301)")
@@ -389,6 +394,9 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
     finally:
         replica.close()
     in_glance(site, "DROP USER replica")
+    pillars.send(site, _PILLAR)
+    site.repair()
+    site.runner("pending", "apply=True")
 
 
 def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:

@@ -12,7 +12,7 @@ sys.path[:0] = [str(REPO / "_utils"), str(REPO / "test" / "tool")]
 from chroots import SERVERS, SUITES  # noqa: E402
 from database_chroot import Node, database  # noqa: E402
 
-from hadb_core.database import db_facts, db_server, db_sql  # noqa: E402
+from hadb_core.database import db_accounts, db_facts, db_server, db_sql  # noqa: E402
 
 FIXTURES = REPO / "test" / "unit" / "database" / "fixtures"
 CLAUSE = {"mariadb": "IDENTIFIED BY", "mysql": "IDENTIFIED WITH caching_sha2_password BY"}
@@ -51,8 +51,8 @@ def _capture(node: Node, folder: Path) -> None:
         return answer
 
     node.run(argv, db_sql.PREAMBLE + CONTENT.format(clause=CLAUSE[node.flavour]))
-    columns = db_facts.rows(ask("columns", db_facts.COLUMNS), "capture")
-    ask("content", db_facts.content_sql(node.flavour, columns))
+    columns = db_facts.rows(ask("columns", db_accounts.COLUMNS), "capture")
+    ask("content", db_facts.DATABASES + db_accounts.query(node.flavour, columns))
     ask("health", db_facts.HEALTH)
     ask("durability", db_facts.DURABILITY)
 

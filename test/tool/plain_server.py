@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 import shutil
 from pathlib import Path
 
@@ -52,10 +53,13 @@ class Replica(PlainServer):
     """That of docs/howto/replica.md."""
 
     PAGE = "replica.md"
+    PASSWORD = "a replica's \\n $own"
 
-    def seed(self, backup: str, host: str, port: int) -> None:
-        seeding = blocks(self.PAGE, "sh")[0]
-        self.type(seeding.replace("10.20.0.50", host).replace("3306", str(port)), backup)
+    def seed(self, backup: str, host: str, port: int, ca: str) -> None:
+        (self.work / "etc/ca.pem").write_text(ca)
+        seeding = blocks(self.PAGE, "sh")[0].replace("/etc/ssl/db/", "/etc/hadb/")
+        seeding = seeding.replace("10.20.0.50", host).replace("3306", str(port))
+        self.type(f"PASSWORD={shlex.quote(self.PASSWORD)}\n{seeding}", backup)
 
     def wait_status(self, words: str) -> None:
         check = blocks(self.PAGE, "sh")[1]

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import subprocess
 
 import pymysql
 import pytest
 from database_chroot import Node, small
+
+from documents import ROOT
 
 SUITES = ["trixie", "bookworm", "mysql-8.4"]
 OLD, NEW = "first secret", "second secret"
@@ -149,6 +152,8 @@ def test_an_administrator_makes_accounts_that_stay_and_without_one_they_are_name
     assert site.can("heat", "x", "USE heat") and not site.can("tool", NEW)
     site.deploy(more={"close": ["heat"]})
     assert not site.can("heat", "x")
+    site.deploy(heat=nova())
+    assert site.can("heat", OLD)
 
 
 def test_verify_tries_a_trigger_and_leaves_nothing(site):
@@ -176,18 +181,31 @@ def test_a_new_password_of_the_examples_is_refused_and_one_in_use_stays(site):
 def test_tls_that_the_pillar_does_not_mention_is_not_lifted_at_first_sight(site):
     site.sql(f"CREATE USER nova IDENTIFIED BY '{OLD}' REQUIRE SSL")
     assert "write `tls: true` or `tls: false`" in site.run_with(nova=nova())["comment"]
-    assert "REQUIRE SSL" in site.sql(
-        "SHOW CREATE USER nova".replace("SHOW", "/*!80017 SET print_identified_with_as_hex = 1 */; SHOW")
-    )
+    assert site.sql("SELECT ssl_type FROM mysql.user WHERE User = 'nova'") == "ANY"
     site.deploy(nova=nova(tls=False))
 
 
-def test_nothing_is_flushed_over_a_root_that_an_import_has_replaced(site):
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_a_root_that_an_import_has_replaced_is_told_and_mended_as_the_runbook_says(site, is_restarted):
+    site.deploy(nova=nova())
     site.sql(
-        "UPDATE mysql.user SET plugin = 'caching_sha2_password' WHERE User = 'root'"
+        "UPDATE mysql.user SET plugin = 'caching_sha2_password', account_locked = 'Y' WHERE User = 'root'"
         if site.flavour == "mysql"
         else "UPDATE mysql.global_priv SET Priv = JSON_REMOVE(Priv, '$.auth_or') WHERE User = 'root'"
     )
-    refused = site.run_with(nova=nova())
+    refused = site.run_with(nova=nova(NEW))
     assert refused["result"] is False and "root@localhost cannot log in by its socket" in refused["comment"]
-    assert site.sql("SELECT 1") == "1"
+    entry = (ROOT / "docs/runbook.md").read_text().partition("### root-unusable")[2]
+    remedy = re.findall(r"```sql\n(.*?)```", entry, re.DOTALL)[site.flavour == "mysql"]
+    if is_restarted:
+        site.stop()
+        site.start()
+        assert "runbook.md#root-unusable" in site.run_with(nova=nova(NEW))["comment"]
+        (site.work / "etc/root.sql").write_text(remedy)
+        with (site.work / "etc/my.cnf").open("a") as options:
+            options.write("[mysqld]\ninit_file = /etc/hadb/root.sql\n")
+        site.stop()
+        site.start()
+    else:
+        site.sql(remedy)
+    site.deploy(nova=nova(NEW), heat=nova())

@@ -5,10 +5,12 @@ from __future__ import annotations
 import re
 import signal
 
+import certificates
 import pytest
 from backup_site import PLACE, mariadb
 from plain_server import PlainServer, Replica, blocks
 
+CA = certificates.issue("ca")
 ROWS = "SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.sold"
 
 
@@ -28,7 +30,19 @@ def beside(site, tmp_path):
 def seed(replica, site):
     name = site.backup()
     replica.receive(site.share)
-    replica.seed(name, "127.0.0.1", site.port)
+    replica.seed(name, "127.0.0.1", site.port, CA.certificate)
+
+
+def admit_replica(site, **settings):
+    """Give the server a certificate and the replica's account, and return the settings that it then has."""
+    server = certificates.issue("db", CA, ("127.0.0.1",))
+    (site.work / "etc/server.pem").write_text(server.certificate + server.key)
+    settings |= dict.fromkeys(("ssl_cert", "ssl_key"), "/etc/hadb/server.pem")
+    site.restart(**settings)
+    said = {"password": Replica.PASSWORD, "tls": True, "grants": {"*": "REPLICATION SLAVE"}}
+    site.pillar = {"hadb": {"database": {"presets": [], "accounts": {"replica": said}}}}
+    assert site.call("dbcontent.access", apply=True)["failures"] == []
+    return settings
 
 
 @mariadb
@@ -71,15 +85,12 @@ def test_a_backup_and_its_binlogs_are_restored_without_hadb(site, beside):
 def test_a_replica_that_is_ahead_of_a_restore_stops_until_it_is_seeded_again(site, beside, log):
     (site.work / "dbmnt/logs").mkdir()
     site.run(["chown", "mysql", "/dbmnt/logs"])
-    site.restart(log_bin=log)
-    site.query(
-        "CREATE USER replica IDENTIFIED BY 'change-me-replica'", "GRANT REPLICATION SLAVE ON *.* TO replica"
-    )
+    settings = admit_replica(site, log_bin=log)
     replica = beside(Replica, Replica.PAGE)
     seed(replica, site)
     site.insert(3)
     fork = site.last_commit()
-    site.restart(signal.SIGKILL, log_bin=log)
+    site.restart(signal.SIGKILL, **settings)
     site.insert(4)
     replica.wait_answer(ROWS, "1,2,3,4")
 
@@ -102,11 +113,8 @@ def test_a_replica_that_is_ahead_of_a_restore_stops_until_it_is_seeded_again(sit
 
 @mariadb
 def test_a_replica_follows_a_restore_of_one_database_and_its_undo(site, beside):
-    site.query(
-        "CREATE USER replica IDENTIFIED BY 'change-me-replica'",
-        "GRANT REPLICATION SLAVE ON *.* TO replica",
-        "CREATE TRIGGER shop.noted BEFORE INSERT ON shop.sold FOR EACH ROW SET NEW.note = 'x'",
-    )
+    admit_replica(site)
+    site.query("CREATE TRIGGER shop.noted BEFORE INSERT ON shop.sold FOR EACH ROW SET NEW.note = 'x'")
     replica = beside(Replica, Replica.PAGE)
     seed(replica, site)
     site.insert(3)

@@ -137,10 +137,11 @@ def accounts(
     for one in changes:
         name = one.account.name
         leave = f"move the account to {db_content.OTHERS}"
-        if one.path.startswith("password of ") and name not in target.close:
+        is_given_up = name in target.close or one.account.is_locked or not one.account.methods
+        if one.path.startswith("password of ") and not is_given_up:
             way_on = f"write the current one to {db_content.ACCOUNTS}:{name}:password, or {leave}"
             yield refused(f"account {one.account}", "has a different password than the pillar", way_on)
-        elif one.takes_away and one.account.methods and name not in target.close:
+        elif one.takes_away and not is_given_up:
             way_on = f"write it under {db_content.ACCOUNTS}:{name}, or {leave}, or give it up with `close: [{name}]`"
             yield refused(one.path, f"{_words(one.old)} is more than the pillar gives", way_on)
         else:

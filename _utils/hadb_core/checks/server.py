@@ -32,7 +32,7 @@ from hadb_core.effects import (
     server_paths,
     unfinished,
 )
-from hadb_core.errors import Refused
+from hadb_core.errors import CommandFailed, Refused
 from hadb_core.findings import Finding, finding
 from hadb_core.port import instance, sockets
 from hadb_core.process import run
@@ -185,7 +185,10 @@ def root_account(node: Node) -> Iterator[Finding]:
         if db_client.ping(node.run_all, socket):
             yield from db_audit.root(db_contents.accounts(node.run_all, socket, node.database["flavour"]))
     except db_client.RootRefused as error:
-        yield finding(db_audit.ROOT, error.reason, error.remedy)
+        yield finding("root-unusable", error.reason, error.remedy)
+    except CommandFailed:
+        # The probes report a server that is silent, or has no connection left.
+        return
 
 
 def buffer_pool(node: Node) -> Iterator[Finding]:

@@ -17,10 +17,9 @@ from hadb_core.database.db_cells import Cell
 from hadb_core.database.db_content import ACCOUNTS, OTHERS, Account, Wanted
 from hadb_core.database.db_hosts import Fate
 from hadb_core.database.db_sql import GRANT_OPTION
-from hadb_core.findings import Finding, finding, first_few
+from hadb_core.findings import Finding, first_few
 from hadb_core.plan import Step
 
-CODE = "access"
 _TLS = {
     "": "optional",
     "ANY": "required",
@@ -115,15 +114,22 @@ def plan(facts: Facts, target: Wanted, former: Collection[str] = ()) -> Access:
         sessions = [one for one in facts.sessions if one.name == name]
         its = replace(facts, accounts=by_name[name], sessions=sessions)
         if name in target.others:
-            changes += (_unmarking(its, one) for one in its.accounts if one.is_marked)
+            changes += (_unmarking(one) for one in its.accounts if one.is_marked)
             continue
         if name in named:
             decided = _for_named(its, named[name], name in marked, name in target.close)
         else:
             decided = _unless_in_use(list(_closings(its, ())), name, name in target.close)
+            # One that the operator has closed can come back like any other that has left.
+            changes += (_marking(one) for one in its.accounts if one.methods and name not in marked)
         changes += decided.changes
         held_back += decided.held_back
     return Access(sorted(changes, key=lambda one: list(Does).index(one.does)), held_back)
+
+
+def fault(found: str, remedy: str) -> Finding:
+    """Return something that is wrong with access."""
+    return Finding("", "access", "", found, remedy)
 
 
 def in_words(path: str, old: object, new: object) -> str:
@@ -169,8 +175,7 @@ def _for_named(facts: Facts, wanted: Account, is_marked: bool, has_word: bool) -
 
 
 def _is_definer(there: Held, wanted: Account) -> Finding:
-    return finding(
-        CODE,
+    return fault(
         f"account {there} is not closed: a lock might refuse clients from {', '.join(wanted.hosts)} too, "
         "and views, triggers, routines or events run as this account",
         f"write hosts that cover {there.host} wholly or not at all; or drop it with {_word(there.name)}",
@@ -182,19 +187,22 @@ def _obstacles(facts: Facts, wanted: Account, is_marked: bool) -> Iterator[Findi
     path = f"{ACCOUNTS}:{wanted.name}"
     for key in wanted.examples:
         if not any(one.accepts(wanted.passwords[key]) for one in facts.accounts):
-            yield finding(CODE, f"{path}:{key} is a password of the examples", "write one of your own")
+            yield fault(f"{path}:{key} is a password of the examples", "write one of your own")
     if wanted.tls and not facts.has_tls and any(one.tls == "" for one in facts.accounts or [Held("", "")]):
-        yield finding(
-            CODE,
+        yield fault(
             f"the running server has no TLS, so nobody could log in as {wanted.name} with `tls: true`",
             "set hadb:database:tls, `salt 'db*' state.apply hadb`, `salt-run hadb.pending apply=True`, "
             "then run this again",
         )
     # What hadb meets for the first time is not opened wider in silence.
-    for one in () if is_marked or wanted.tls is False else facts.accounts:
-        if one.tls not in ("", "ANY" if wanted.tls else ""):
-            yield finding(
-                CODE,
+    for one in () if is_marked else facts.accounts:
+        if one.is_locked and db_hosts.fate(one.host, wanted.hosts) is Fate.OPEN:
+            yield fault(
+                f"account {one} is locked, although the pillar gives that host",
+                f"take it out of the pillar, or run `ALTER USER {one.sql} ACCOUNT UNLOCK`",
+            )
+        if wanted.tls is not False and one.tls not in ("", "ANY" if wanted.tls else ""):
+            yield fault(
                 f"TLS of {one} is {_TLS[one.tls]}, which the pillar does not say",
                 f"write `tls: true` or `tls: false` under {path}"
                 if one.tls == "ANY"
@@ -221,8 +229,7 @@ def _alignment(facts: Facts, wanted: Account, there: Held) -> Iterator[Change]:
         else:
             yield Change(Does.PASSWORD, there, f"plugin of {there}", there.plugin, plugin, sql)
     if not there.is_marked:
-        sql = f"CREATE ROLE IF NOT EXISTS {MARK};\nGRANT {MARK} TO {who};\n"
-        yield Change(Does.MARK, there, f"keeper of {there}", None, "the pillar", sql)
+        yield _marking(there)
     if there.tls != (tls := "ANY" if wanted.tls else ""):
         in_clear = [one for one in users if not one.has_tls] if not there.tls else None
         sql = db_sql.require_tls(who, bool(wanted.tls))
@@ -290,7 +297,7 @@ def _unless_in_use(changes: Sequence[Change], name: str, has_word: bool) -> Acce
     clients = first_few(sorted({one.client for one in sessions}))
     found = f"{name} has {count}, from {clients}, so this is not done: {'; '.join(map(str, in_use))}"
     remedy = f"correct the pillar; or have it done, and those sessions ended, with {_word(name)}"
-    return Access(allowed, [finding(CODE, found, remedy)])
+    return Access(allowed, [fault(found, remedy)])
 
 
 def _in_cells(facts: Facts, wanted: Account, changes: Sequence[Change]) -> Iterator[Finding]:
@@ -299,14 +306,14 @@ def _in_cells(facts: Facts, wanted: Account, changes: Sequence[Change]) -> Itera
     anyway = f"To go on without that: {_word(wanted.name)}"
     if losing and facts.unread_cells:
         found = f"{wanted.name} keeps its password, since Nova's cells cannot be read: {facts.unread_cells}"
-        yield finding(CODE, found, f"run this again. {anyway}")
+        yield fault(found, f"run this again. {anyway}")
     for cell in facts.cells:
         is_given_up = (
             cell.user in (wanted.name, "{username}") and cell.password not in wanted.passwords.values()
         )
         if is_given_up and any(one.accepts(cell.password) for one in losing):
             found = f"{wanted.name} keeps its password, since Nova's {cell} still holds it"
-            yield finding(CODE, found, f"run {cell.remedy} and restart Nova's services. {anyway}")
+            yield fault(found, f"run {cell.remedy} and restart Nova's services. {anyway}")
 
 
 def _drops_password(change: Change, wanted: Account) -> bool:
@@ -323,9 +330,15 @@ def _has_only(there: Held, passwords: Sequence[str]) -> bool:
     )
 
 
-def _unmarking(facts: Facts, there: Held) -> Change:
-    sql = db_sql.revoke_role(there.name, there.host, MARK, "%" if facts.flavour == "mysql" else None)
-    return Change(Does.MARK, there, f"keeper of {there}", "the pillar", None, sql)
+def _marking(there: Held) -> Change:
+    sql = f"CREATE ROLE IF NOT EXISTS {MARK};\nGRANT {MARK} TO {there.sql};\n"
+    return Change(Does.MARK, there, f"keeper of {there}", None, "the pillar", sql)
+
+
+def _unmarking(there: Held) -> Change:
+    return Change(
+        Does.MARK, there, f"keeper of {there}", "the pillar", None, f"REVOKE {MARK} FROM {there.sql};\n"
+    )
 
 
 def _beyond(held: Iterable[str], given: Collection[str]) -> set[str]:

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from hadb_core.database import db_access, db_accounts, db_hosts, db_sql
-from hadb_core.database.db_access import CODE, Facts
+from hadb_core.database.db_access import Facts, fault
 from hadb_core.database.db_accounts import Held
 from hadb_core.database.db_content import OTHERS, Wanted
 from hadb_core.findings import Finding, finding
 
-ROOT = "root-unusable"
 PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
     "pillar",
     "administrator",
@@ -18,7 +17,6 @@ PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
     "unknown",
     "locked",
 )
-_ROOT = "'root'@'localhost'"
 _NAMELESS = "DELETE FROM mysql.db WHERE User = ''; FLUSH PRIVILEGES"
 
 
@@ -55,7 +53,7 @@ def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
         if one.needs_no_password and one not in kept[PILLAR]:
             mend = f"DROP USER {one.sql}" if not one.is_local else f"ALTER USER {one.sql} ACCOUNT LOCK"
             if (one.name, one.host) != ("root", db_hosts.LOCAL):
-                yield finding(CODE, f"account {one} needs no password", f"give it one, or run `{mend}`")
+                yield fault(f"account {one} needs no password", f"give it one, or run `{mend}`")
         elif one in kept[UNKNOWN] and one.name not in target.close:
             by_hand = one.name in db_accounts.SYSTEM or not one.name.isidentifier()
             lock = (
@@ -63,14 +61,13 @@ def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
                 if by_hand
                 else f"salt-run hadb.accounts apply=True close={one.name}"
             )
-            yield finding(
-                CODE,
+            yield fault(
                 f"account {one} is not in the pillar, and can log in",
                 f"`{lock}` locks it; to keep it, add it to the pillar's accounts or to {OTHERS}",
             )
         elif not one.methods and one.name in ("", "PUBLIC") and (one.grants or one.roles):
             mend = "REVOKE ALL PRIVILEGES, GRANT OPTION FROM PUBLIC" if one.name else _NAMELESS
-            yield finding(CODE, f"every account has {_rights(one)}", f"run `{mend}`")
+            yield fault(f"every account has {_rights(one)}", f"run `{mend}`")
 
 
 def root(accounts: Iterable[Held]) -> Iterator[Finding]:
@@ -89,7 +86,7 @@ def root(accounts: Iterable[Held]) -> Iterator[Finding]:
     }
     if wrong := next((words for words, holds in faults.items() if holds), ""):
         yield finding(
-            ROOT,
+            "root-unusable",
             f"in the grant tables root@localhost {wrong}, so hadb cannot work after the server's next start",
             "do not restart the server or flush its privileges; docs/runbook.md#root-unusable has the statements",
         )
@@ -103,14 +100,14 @@ def stale_cells(facts: Facts, target: Wanted, addresses: Collection[str]) -> Ite
         is_ours = cell.host in (*addresses, "{hostname}") and cell.user in passwords
         if is_ours and is_refused and cell.password not in passwords[cell.user]:
             found = f"Nova's {cell} holds a password that {cell.user} does not have"
-            yield finding(CODE, found, f"run {cell.remedy} and restart Nova's services")
+            yield fault(found, f"run {cell.remedy} and restart Nova's services")
 
 
 def undone(changes: Iterable[db_access.Change]) -> Iterator[Finding]:
     """Yield what a run would change of anybody's access."""
     for one in changes:
         if one.does is not db_access.Does.MARK:
-            yield finding(CODE, f"not as the pillar says: {one}", "`salt-run hadb.accounts apply=True`")
+            yield fault(f"not as the pillar says: {one}", "`salt-run hadb.accounts apply=True`")
 
 
 def _rights(account: Held) -> str:

@@ -23,7 +23,7 @@ from hadb_core.database.db_access import Change, Facts
 from hadb_core.database.db_accounts import Held
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, Refused
-from hadb_core.findings import Finding, finding
+from hadb_core.findings import Finding
 from hadb_core.plan import Plan
 from hadb_core.process import ANY_ANSWER, RunAll, run
 
@@ -177,8 +177,7 @@ class Server:
             removal = f"DROP USER IF EXISTS {who};\nDROP DATABASE IF EXISTS {name};\n"
             db_client.execute(self.run_all, UNLOGGED + removal, self.socket)
         if _NO_SUCH_TABLE not in said:
-            yield finding(
-                db_access.CODE,
+            yield db_access.fault(
                 f"a new service could not get its database and account and create a trigger: {said}",
                 "`salt-run hadb.pending apply=True` puts the pillar's settings in force; "
                 "with a binlog those need `log_bin_trust_function_creators: true`",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
+from hadb_core.database import db_access
 from hadb_core.orch import remote
 from hadb_core.orch.step import warnings
 from hadb_core.resources import PROGRESS
@@ -133,6 +134,8 @@ def summary(states: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
         else "ok",
     }
     shown |= warnings([states])
+    if access := [line for one in steps for line in _access(one.get("changes") or {})]:
+        shown["access"] = access
     # What follows a failed step only says so; the first failure is the reason.
     for one in failed[:1]:
         shown["failed"] = {
@@ -148,6 +151,14 @@ def _has_changed(step: Mapping[str, Any]) -> bool:
         return bool(changes.keys() - {DUE})
     of_nodes = filter(remote.are_states, changes["ret"].values())
     return any(one.get("changes") for states in of_nodes for one in states.values())
+
+
+def _access(changes: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the changes to databases and accounts inside a step: what is closed must not hide behind a phase's name."""
+    returned = changes.get("ret")
+    for states in filter(remote.are_states, returned.values()) if isinstance(returned, Mapping) else ():
+        for tag in (one for one in states if one.endswith("|-content_present")):
+            yield from (db_access.in_words(path, **one) for path, one in states[tag]["changes"].items())
 
 
 def _reason(state: Mapping[str, Any]) -> Any:

@@ -1,6 +1,6 @@
 """Real calls of every function of ``dbinstance``, ``dbcontent`` and ``dbnode``.
 
-Contents are changed in the cluster's own server, in a database and an account of the test. Instances are made in a
+Contents are changed in the cluster's own server, in an account of the test. Instances are made in a
 directory of the passive node.
 """
 
@@ -9,8 +9,7 @@ from __future__ import annotations
 from hadb_core.database import db_server
 from scenario.functions.function_call import ACTIVE, PASSIVE, SCRATCH, Call
 
-_NOVA, _GLANCE = "hadb:database:accounts:nova:password", "hadb:database:accounts:glance:password"
-_WHO = {"name": "hadb_test", "host": "%"}
+_NOVA = "hadb:database:accounts:nova:password"
 _DATADIR = f"{SCRATCH}/mysql"
 _BACKUPS = f"{SCRATCH}/backup"
 _PROFILE = "/etc/apparmor.d/hadb-test"
@@ -23,9 +22,12 @@ def _shows(sql: str, wanted: str) -> str:
 
 
 CONTENT = (
-    Call("dbcontent.content", ACTIVE, {"flavour": "mariadb", "password_keys": {"nova@%": _NOVA}},
-         lambda a, k: a["accounts"]["nova@%"]["password"] is True and "nova" in a["databases"]),
-    Call("dbcontent.password_set", ACTIVE, {"key": _NOVA}, lambda a, k: a is True),
+    Call("dbcontent.access", ACTIVE, {"apply": True, "close": "hadb_test"},
+         lambda a, k: list(a["changes"]) == ["account hadb_test@%"] and "nova@%" in a["accounts"]["pillar"],
+         before=f"{_SQL} \"CREATE USER hadb_test IDENTIFIED BY 'lab-only'\"",
+         shows=_shows("SELECT JSON_VALUE(Priv, '$.account_locked') IN ('1', 'true') FROM mysql.global_priv "
+                      "WHERE User = 'hadb_test'", "1"),
+         undo=f"{_SQL} 'DROP USER hadb_test'"),
     Call("dbcontent.databases", ACTIVE, {}, lambda a, k: {"nova", "glance", "nova_api", "nova_cell0"} <= set(a)),
     Call("dbcontent.accounts", ACTIVE, {}, lambda a, k: "nova@%" in a and not any(one["open"] for one in a.values())),
     Call("dbcontent.grants", ACTIVE, {}, lambda a, k: a["glance@%"] == {"glance": ["ALL PRIVILEGES"]}),
@@ -39,27 +41,6 @@ CONTENT = (
     Call("dbinstance.pending", ACTIVE, {}, lambda a, k: a == {}),
     Call("dbinstance.settle", ACTIVE, {}, lambda a, k: list(a["done"]) == ["max_connections"] and a["left"] == {},
          before="mariadb -e 'SET GLOBAL max_connections = 77'", shows=_shows("SELECT @@max_connections", "4096")),
-    Call("dbcontent.database_create", ACTIVE, {"name": "hadb_test", "charset": "utf8mb4"}, lambda a, k: a is None,
-         shows=_shows("SELECT DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = 'hadb_test'",
-                      "utf8mb4")),
-    Call("dbcontent.database_alter", ACTIVE, {"name": "hadb_test", "charset": "latin1"}, lambda a, k: a is None,
-         shows=_shows("SELECT DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = 'hadb_test'",
-                      "latin1")),
-    Call("dbcontent.account_create", ACTIVE, {**_WHO, "password_key": _NOVA}, lambda a, k: a is None,
-         shows=_shows("SELECT PASSWORD('lab-only-nova') = JSON_VALUE(Priv, '$.authentication_string') "
-                      "FROM mysql.global_priv WHERE User = 'hadb_test'", "1")),
-    Call("dbcontent.account_password", ACTIVE, {**_WHO, "password_key": _GLANCE}, lambda a, k: a is None,
-         shows=_shows("SELECT PASSWORD('lab-only-glance') = JSON_VALUE(Priv, '$.authentication_string') "
-                      "FROM mysql.global_priv WHERE User = 'hadb_test'", "1")),
-    Call("dbcontent.grant", ACTIVE, {**_WHO, "database": "hadb_test", "privileges": ["SELECT"]}, lambda a, k: a is None,
-         shows=_shows("SELECT Select_priv, Insert_priv FROM mysql.db WHERE User = 'hadb_test'", "Y\tN"),
-         undo=f"{_SQL} \"DROP USER 'hadb_test'@'%'; DROP DATABASE hadb_test\""),
-    Call("dbcontent.complete", ACTIVE, {"steps": [["database_create", {"name": "hadb_test"}],
-                                                  ["database_alter", {"name": "hadb_test", "charset": "latin1"}]]},
-         lambda a, k: a is None,
-         shows=_shows("SELECT DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = 'hadb_test'",
-                      "latin1"),
-         undo=f"{_SQL} \"DROP DATABASE hadb_test\""),
 )  # fmt: skip
 
 # On the node's own disk; the last one gives the database back as it was, with another server process.

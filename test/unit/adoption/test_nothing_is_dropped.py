@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 from documents import ROOT, load
 from hadb_core.adoption import items, of_cluster, of_corosync, of_server
 from hadb_core.corosync import corosync_conf, corosync_plan
-from hadb_core.database import db_config, db_content
+from hadb_core.database import db_access, db_accounts, db_config, db_password, db_sql
 from hadb_core.errors import Refused
 from hadb_core.pacemaker import cib_adopt, cib_merge, cib_plan, cib_wanted
 from hadb_core.pacemaker.cib_facts import shown_all
-from hadb_core.pillar import document_faults, living
+from hadb_core.pillar import access, document_faults, living
 from hadb_core.pillar.document import layers
 
 LAYERS = [load(f"hadb/parameters/{name}.yaml") for name in ("defaults", "os_family/Debian")]
@@ -32,13 +32,14 @@ SEEN = {
                "interfaces": {"vec0": [f"10.20.0.1{n}/24"], "vec1": [f"172.16.1.{n}/24"]}}
     for n in (1, 2)
 }  # fmt: skip
-ACCOUNT = {
-    "plugin": "mysql_native_password",
-    "password": True,
-    "open": False,
-    "locked": False,
-    "grants": {"nova": ["ALL PRIVILEGES"]},
-}
+
+
+def account(name="nova", host="%", plugin=db_password.NATIVE, database="nova", **more):
+    method = db_accounts.Method(plugin, db_password.stored("mariadb", "long-enough", plugin))
+    grants = {db_sql.scope(database): db_accounts.Grant(database, {"SELECT"}, is_all=database == "nova")}
+    return db_accounts.Held(name, host, (method,), grants=grants, **more)
+
+
 VARIABLES = {
     "datadir": "/dbmnt/mysql/",
     "socket": "/run/mysqld/mysqld.sock",
@@ -51,7 +52,7 @@ SERVER = {
     "variables": VARIABLES,
     "given": [],
     "set": [],
-    "accounts": {"nova@%": ACCOUNT},
+    "accounts": [account()],
 }
 MARK = "4711"
 WORDS = st.from_regex(r"[a-z][a-z_]{2,10}", fullmatch=True)
@@ -60,7 +61,8 @@ QUICK = settings(max_examples=150, derandomize=True, deadline=None)
 
 def adopted(cib=CIB, corosync=COROSYNC, server=SERVER):
     """Return the pillar that the pair writes, and the preview; a pillar that is refused counts as a refusal."""
-    text = corosync_conf.render(corosync)
+    text, accounts = corosync_conf.render(corosync), server["accounts"]
+    server = {**server, "accounts": {str(one): db_accounts.summary(one) for one in accounts}}
     told = {
         "objects": {name: shown_all(facts) for name, facts in cib_plan.snapshot(cib).items()}, "corosync": text,
         "addresses": {f"db{n}-hb": [f"172.16.1.{n}"] for n in (1, 2)},
@@ -77,14 +79,11 @@ def adopted(cib=CIB, corosync=COROSYNC, server=SERVER):
         return pillar, {"refused": faults}
     site = layers(*LAYERS, "13", pillar)
     database = site["database"]
-    config, facts = (
-        db_config.render(db_config.of_pillar(database)),
-        {"databases": {}, "accounts": server["accounts"]},
-    )
-    target = db_content.wanted(database["presets"], database["databases"], database["accounts"])
+    config, facts = db_config.render(db_config.of_pillar(database)), db_access.Facts("mariadb", accounts)
+    target = access.wanted(database, {"hadb": pillar})
     return pillar, items.by_fate([
         *of_cluster.items(cib, cib_wanted.wanted(site)), *of_corosync.items(text, site),
-        *of_server.settings(server, config, {}), *of_server.accounts(facts, target, config, resolves=True),
+        *of_server.settings(server, config, {}), *of_server.accounts({"databases": {}}, facts, target, config, resolves=True),
     ])  # fmt: skip
 
 
@@ -173,13 +172,30 @@ def test_any_option_of_the_server_is_shown(name, is_variable):
     st.booleans(),
 )
 def test_any_account_is_shown_and_none_is_changed(name, host, plugin, tls):
-    accounts = {
-        "nova@%": ACCOUNT,
-        f"{name}@{host}": {**ACCOUNT, "plugin": plugin, "tls": tls, "grants": {"glance": ["SELECT"]}},
-    }
+    accounts = [account(), account(name, host, plugin, "glance", tls="ANY" * tls)]
     _, preview = adopted(server={**SERVER, "accounts": accounts})
     assert any(line.startswith(f"account {name}@{host}: {plugin}") for line in preview["kept"])
     assert [line for line in preview["changed"] if "@" in line] == preview["refused"] == []
+
+
+def test_what_the_pillar_would_close_is_refused_and_what_it_cannot_say_is_left_to_others():
+    accounts = [account(), account("heat", roles={("boss", None)})]
+    assert adopted(server={**SERVER, "accounts": accounts})[0]["database"]["other_accounts"] == ["heat"]
+    said = {
+        "presets": [],
+        "databases": {},
+        "accounts": {"nova": {"password": "long-enough", "hosts": ["10.%"]}},
+    }
+
+    def refusals(**more):
+        target = access.wanted(said | more, {"hadb": {"database": said}})
+        found = of_server.accounts(
+            {"databases": {}}, db_access.Facts("mariadb", accounts), target, "", resolves=False
+        )
+        return [line.partition(":")[0] for line in items.by_fate(list(found))["refused"]]
+
+    assert refusals() == ["grant of nova@% on nova", "account nova@%"]
+    assert refusals(close=["nova"]) == []
 
 
 GROUP = "lvm-fs-ip-mysql-g"

@@ -98,6 +98,8 @@ class Host:
             "--longhelp": "[    --setautoactivation y|n ]\n[    --devicesfile String ]",
             "--version": "mariadb from 11.8.9-MariaDB, client 15.2 for debian-linux-gnu (x86_64)",
             "--protocol=tcp": json.dumps({"version": RELEASE, "zone": "+00:00", "offset": 0}),
+            "'kind', 'column'": "",
+            "'kind', 'account'": (ROOT / "test/unit/database/fixtures/trixie/content.jsonl").read_text(),
             "@@datadir": json.dumps({"datadir": str(self.home / "dbmnt/mysql")}),
         }
         self.document = self._document()

@@ -341,6 +341,10 @@ def upgrade_collation(host):
     host.answers["CHARACTER_SET_COLLATIONS"] = "\n".join(map(json.dumps, rows))
 
 
+def replace_root(host):
+    host.answers["'kind', 'account'"] = host.answers["'kind', 'account'"].replace("unix_socket", "ed25519")
+
+
 def outgrow(host):
     os.truncate(host.write("dbmnt/mysql/nova/instances.ibd"), 900 << 20)
 
@@ -432,6 +436,7 @@ HARMS = (
     Harm("certificate-expiring", "expires in 4 days", with_certificate(days=5)),
     Harm("certificate-expired", "so clients that verify it fail", with_certificate(days=-1)),
     Harm("directory-taken", "log belongs to", take_directory),
+    Harm("root-unusable", "cannot log in by its socket", replace_root),
     Harm("collation", "new ones get utf8mb3_uca1400_ai_ci", upgrade_collation),
     Harm("buffer-pool-small", "the tables have 900 MiB", outgrow),
     Harm("redo-log-small", "the redo log has only 96 MiB", with_option("innodb_buffer_pool_size = 4G")),

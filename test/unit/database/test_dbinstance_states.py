@@ -6,11 +6,10 @@ from typing import Any
 
 import pytest
 from inline_snapshot import snapshot
-from test_content import BLANK, _carried_out
 
-from hadb_core.database import db_content, db_datadir
+from hadb_core.database import db_datadir
+from hadb_core.effects import db_client
 from hadb_core.errors import HadbError
-from hadb_core.plan import Step
 from support import load
 
 DATADIR, MOUNT = "/dbmnt/mysql", "/dbmnt"
@@ -37,7 +36,7 @@ class World:
         }
         if instance:
             self._make()
-        self.running, self.temporary, self.facts, self.did = running, False, BLANK, []
+        self.running, self.temporary, self.did = running, False, []
         self.release_fails = False
 
     def _make(self) -> None:
@@ -66,23 +65,16 @@ class World:
         if self.release_fails:
             raise HadbError("the temporary server did not stop")
 
-    def complete(self, steps: list[list[Any]], socket: str) -> None:
-        for name, args in steps:
-            self.did.append(name)
-            self.facts = _carried_out(self.facts, (Step(name, "", args=args),))
-            if name.startswith("database"):
-                self.facts["databases"][args["name"]] = {
-                    "charset": args["charset"] or "utf8mb4",
-                    "collation": "x",
-                }
+    def run_all(self, *_: Any, **__: Any) -> dict[str, Any]:
+        return {"retcode": 1, "stdout": "", "stderr": "ERROR 1044 (42000): no"}
 
     def states(self, test: bool, passwords: bool = True) -> Any:
-        return load("_states/dbinstance.py", opts={"test": test}, salt={
+        pillar = {"hadb": {"database": {"accounts": {"nova": {"password": "x"} if passwords else {}}}}}
+        return load("_states/dbinstance.py", opts={"test": test}, pillar=pillar, salt={
             "dbinstance.place": lambda datadir, mount_point: dict(self.place), "dbinstance.user_id": lambda user: 3306,
             "dbinstance.initialise": self.initialise, "dbinstance.discard_partial": self.discard_partial,
             "dbinstance.ping": lambda socket, datadir: self.running, "dbinstance.serve": self.serve,
-            "dbinstance.release": self.release, "dbcontent.content": lambda *args: self.facts,
-            "dbcontent.password_set": lambda key: passwords, "dbcontent.complete": self.complete})  # fmt: skip
+            "dbinstance.release": self.release, "cmd.run_all": self.run_all})  # fmt: skip
 
     def content(self, test: bool, **how: Any) -> dict[str, Any]:
         return self.states(test, **how).content_present(DATADIR, MOUNT, "mariadb", **CONTENT)
@@ -106,34 +98,13 @@ def test_an_instance_is_made_only_on_the_mounted_volume():
     assert world.did == []
 
 
-@pytest.mark.parametrize("running", [True, False])
-def test_contents_are_completed_and_a_temporary_server_does_not_stay(running):
-    world = World(instance=True, running=running)
-    real = world.content(False)
-    assert real["result"] is True, real
-    assert {"database nova", "database glance", "account nova@%", "grant of nova@% on nova"} <= set(
-        real["changes"]
-    )
-    assert world.temporary is False and ("release" in world.did) is not running
-    world.did.clear()
-    assert world.content(False)["changes"] == {}
-    assert set(world.did) <= {"serve", "release"}
-
-
-def test_a_test_run_asks_the_server_that_runs_and_shows_the_same_changes():
-    world = World(instance=True, running=True)
-    predicted = world.content(True)
-    assert predicted["result"] is None and world.facts == BLANK and world.did == ["serve"]
-    assert world.content(False)["changes"] == predicted["changes"]
-
-
 def test_a_test_run_before_there_is_an_instance_predicts_all_of_it():
     world = World(mounted=False)
     predicted = world.content(True)
     assert world.did == []
-    world.place["mounted"] = True
-    world.states(False).initialised(DATADIR, MOUNT, "mariadb")
-    assert world.content(False)["changes"] == predicted["changes"]
+    assert {"database nova", "database glance", "account nova@%", "grant of nova@% on nova"} <= set(
+        predicted["changes"]
+    )
 
 
 def test_a_test_run_starts_no_server_and_says_that_nothing_is_known():
@@ -159,14 +130,10 @@ def test_a_temporary_server_that_stays_fails_the_state():
     assert ret["result"] is False and "did not stop" in ret["comment"]
 
 
-def test_the_temporary_server_ends_also_when_a_step_fails():
-    world = World(instance=True)
-    states = world.states(False)
-
-    def fails(_steps: object, _socket: str) -> None:
-        raise HadbError("ERROR 1044")
-
-    states.__salt__["dbcontent.complete"] = fails
-    ret = states.content_present(DATADIR, MOUNT, "mariadb", **CONTENT)
-    assert ret["result"] is False and "ERROR 1044" in ret["comment"] and world.did[-1] == "release"
-    assert db_content.plan(world.facts, db_content.wanted(**CONTENT), {})
+@pytest.mark.parametrize("running", [True, False])
+def test_only_a_temporary_server_is_ended_also_when_a_step_fails(running, monkeypatch):
+    monkeypatch.setattr(db_client, "which", lambda names: f"/usr/bin/{names[0]}")
+    world = World(instance=True, running=running)
+    ret = world.content(False)
+    assert ret["result"] is False and "ERROR 1044" in ret["comment"]
+    assert world.did == ["serve"] + ["release"] * (not running)

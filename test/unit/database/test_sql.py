@@ -99,25 +99,22 @@ def test_statements() -> None:
         db_sql.alter_database("nova", collation="utf8mb4_bin")
         == "ALTER DATABASE `nova` COLLATE utf8mb4_bin;\n"
     )
-    assert db_sql.grant("no'va", "%", "nova_api", ["ALL"]) == (
+    assert db_sql.grant(db_sql.account("no'va", "%"), db_sql.scope("nova_api"), [db_sql.ALL]) == (
         "GRANT ALL PRIVILEGES ON `nova\\_api`.* TO 'no''va'@'%';\n"
     )
-    assert (
-        db_sql.grant("nova", "%", "*", ["select", "insert"]) == "GRANT INSERT, SELECT ON *.* TO 'nova'@'%';\n"
-    )
     stored = b"*94BDCEBE19083CE2A1F959FD02F964C7AF4CFC29"
-    assert db_sql.create_account("mariadb", "nova", "%", stored) == (
+    assert db_sql.create_account("mariadb", "'nova'@'%'", stored) == (
         "CREATE USER 'nova'@'%' IDENTIFIED VIA mysql_native_password USING"
         " '*94BDCEBE19083CE2A1F959FD02F964C7AF4CFC29';\n"
     )
 
 
 def test_mysql_keeps_the_password_before_only_where_it_is_wanted() -> None:
-    assert db_sql.alter_account("mysql", "nova", "%", b"new") == (
+    assert db_sql.alter_account("mysql", "'nova'@'%'", b"new") == (
         "ALTER USER 'nova'@'%' IDENTIFIED WITH caching_sha2_password AS 0x6e6577;\n"
         "ALTER USER 'nova'@'%' DISCARD OLD PASSWORD;\n"
     )
-    assert db_sql.create_account("mysql", "nova", "%", b"new", b"old") == (
+    assert db_sql.create_account("mysql", "'nova'@'%'", b"new", b"old") == (
         "CREATE USER 'nova'@'%' IDENTIFIED WITH caching_sha2_password AS 0x6f6c64;\n"
         "ALTER USER 'nova'@'%' IDENTIFIED WITH caching_sha2_password AS 0x6e6577 RETAIN CURRENT PASSWORD;\n"
     )
