@@ -83,7 +83,7 @@ def access(apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, An
         Accounts whose access may be closed although it is in use; several as a list, or with commas.
 
     Returns ``accounts``, with what each may do, and the ``changes`` that were or would be made. ``failures`` says what
-    was or would be left undone. ``warnings`` has what else ``hadb.verify`` would report.
+    was or would be left undone. ``warnings`` has the access that no run closes.
 
     CLI Example:
 

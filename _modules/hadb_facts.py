@@ -21,7 +21,7 @@ import salt.version
 from hadb_core import VERSION, files, notices
 from hadb_core.backup import restic
 from hadb_core.checks import fresh
-from hadb_core.database import db_audit, db_config, db_paths, db_tls
+from hadb_core.database import db_audit, db_config, db_paths, db_settings, db_tls
 from hadb_core.effects import (
     attributes,
     block,
@@ -314,7 +314,7 @@ def _clients(settings: Settings) -> list[dict[str, Any]]:
     ]
 
 
-def _access(settings: Settings) -> list[dict[str, str]]:
+def _access(settings: Settings) -> list[dict[str, Any]]:
     """Return where access is not as the pillar says; nothing on a node without a running server."""
     database = settings["database"]
     server = db_contents.Server(__salt__["cmd.run_all"], database["socket"], database["flavour"])
@@ -327,7 +327,19 @@ def _access(settings: Settings) -> list[dict[str, str]]:
         *db_audit.undone(survey.access.changes),
         *server.findings(survey, vips),
     ]
-    return [{"found": one.found, "remedy": one.remedy} for one in found]
+    tried = list(server.rehearsal()) if survey.target.has_admin else []
+    # kolla-ansible switches that on for its migrations, and off behind them. It must not leave verify failing.
+    is_passing = not db_settings.is_off(
+        db_config.wanted(settings).get("log_bin_trust_function_creators", "OFF")
+    )
+    return [
+        {
+            "found": one.found,
+            "remedy": one.remedy,
+            "warning": is_passing and one in tried and "ERROR 1419 " in one.found,
+        }
+        for one in (*found, *tried)
+    ]
 
 
 def _luns(settings: Settings) -> list[dict[str, Any]]:

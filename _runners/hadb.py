@@ -231,7 +231,11 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     result = dict.fromkeys(listed, "proven") | {
         proof: report(found) for proof, found in findings.items() if found
     }
-    warnings = [*takeover.warnings(facts), *cib_fencing.lone_level(settings)]
+    warnings = [
+        *takeover.warnings(facts),
+        *proofs.of_access(facts, warning=True),
+        *cib_fencing.lone_level(settings),
+    ]
     remarks = preflight.warnings(settings, facts)
     if warnings or remarks:
         result["warnings"] = "\n".join([*map(str, warnings), *remarks])
@@ -305,7 +309,7 @@ def _of_running_cluster(master: Any, facts: Mapping[str, Any]) -> tuple[list[Fin
     is_built = any(known.get("system", {}).get("paths") for known in facts.values())
     checked = master["hadb_master.facts"](["takeover", "unfit", "access"]) if is_built else {}
     others = [
-        *proofs.of_access(checked),
+        *proofs.of_access(checked, warning=False),
         *takeover.findings(checked),
         *takeover.warnings(checked),
         *takeover.of_bmcs(facts, warning=True),

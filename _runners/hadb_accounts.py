@@ -35,7 +35,7 @@ def accounts(
     test
         Dry run, even with ``apply``.
 
-    The exit code is 1 if a change is or would be held back. ``warnings`` has what else makes ``hadb.verify`` fail.
+    The exit code is 1 if a change is or would be held back. ``warnings`` has the access that no run closes.
 
     CLI Example:
 

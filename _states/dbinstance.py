@@ -87,7 +87,7 @@ def content_present(
     other_accounts: Sequence[str] = (),
     close: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Ensure that the databases exist, and that the accounts have exactly the pillar's hosts, passwords, grants and TLS.
+    """Ensure that the databases exist, and that the accounts have exactly the pillar's access.
 
     name
         The data directory.
@@ -100,7 +100,8 @@ def content_present(
     databases
         Name to ``{charset, collation}``.
     accounts
-        Name to ``{hosts, grants, tls, plugin, admin}``. The password is read from ``hadb:database:accounts:NAME:password``.
+        Name to ``{hosts, grants, tls, plugin, admin}``. The password is read from
+        ``hadb:database:accounts:NAME:password``.
     socket, pid_file, config
         The server's.
     other_accounts, close

@@ -157,10 +157,10 @@ def test_an_administrator_makes_accounts_that_stay_and_without_one_they_are_name
 
 
 def test_verify_tries_a_trigger_and_leaves_nothing(site):
-    script = (
-        "import sys; sys.path[:0] = ['/mnt/_utils']; from hadb_core.effects import db_contents; from hadb_core import process;"
-        f"print([one.found for one in db_contents.Server(process.directly, '/run/mysqld/mysqld.sock', '{site.flavour}')._rehearsal()])"
-    )
+    script = f"""import sys; sys.path[:0] = ['/mnt/_utils']
+from hadb_core import process
+from hadb_core.effects.db_contents import Server
+print([one.found for one in Server(process.directly, '/run/mysqld/mysqld.sock', '{site.flavour}').rehearsal()])"""
     state = "SHOW DATABASES; SELECT User FROM mysql.user; SHOW BINARY LOGS"
     before = site.sql(state)
     assert "1419" in site.run(["python3", "-c", script]).stdout

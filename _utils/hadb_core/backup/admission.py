@@ -1,4 +1,4 @@
-"""Data that a restore or an undo is about to put in place gets the pillar's access first, while no client can reach it."""
+"""What a restore or an undo is about to put in place gets the pillar's access, while no client can reach it."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ class Admission:
         ]
         if theirs:
             warnings.append(
-                f"these accounts are not the pillar's, and have the passwords and grants of that time: {first_few(theirs)}"
+                f"not the pillar's, so with the passwords and grants of that time: {first_few(theirs)}"
             )
         return warnings
 

@@ -29,7 +29,7 @@ _TLS = {
 
 
 class Does(str, enum.Enum):
-    """The kinds of steps, in the order in which they are safe: a client's new way in exists before the old one closes."""
+    """The kinds of steps, in their order: a client's new way in exists before the old one closes."""
 
     CLEAR = "clear"
     CREATE = "create"

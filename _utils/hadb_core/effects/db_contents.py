@@ -147,13 +147,9 @@ class Server:
 
     def findings(self, survey: Survey, addresses: Collection[str]) -> list[Finding]:
         """Return what is wrong with access beside a survey's plan. ``addresses`` are the VIPs."""
-        return [
-            *survey.unexplained,
-            *db_audit.stale_cells(survey.facts, survey.target, addresses),
-            *(self._rehearsal() if survey.target.has_admin else ()),
-        ]
+        return [*survey.unexplained, *db_audit.stale_cells(survey.facts, survey.target, addresses)]
 
-    def _rehearsal(self) -> Iterator[Finding]:
+    def rehearsal(self) -> Iterator[Finding]:
         """Do what a deployment tool and its service do: make a database and its account, and as that one a trigger.
 
         Nothing of it may reach the binlog, which an ordinary account cannot avoid. So the trigger's table is missing,

@@ -364,11 +364,12 @@ def _clients(document: Document, facts: Facts) -> Iterator[Finding]:
                 )
 
 
-def of_access(facts: Facts) -> Iterator[Finding]:
+def of_access(facts: Facts, warning: bool) -> Iterator[Finding]:
     """Yield where who can log in, or what each may do, is not as the pillar says."""
     for node, known in facts.items():
         for one in () if is_error(known.get("access")) else known.get("access", ()):
-            yield Finding(node, "access", "", one["found"], one["remedy"])
+            if one["warning"] == warning:
+                yield Finding(node, "access", "", one["found"], one["remedy"])
 
 
 _PROOFS: dict[str, Callable[[Document, Facts], Iterator[Finding]]] = {
@@ -381,6 +382,6 @@ _PROOFS: dict[str, Callable[[Document, Facts], Iterator[Finding]]] = {
     "sbd": _sbd,
     "placement": _placement,
     "clients": _clients,
-    "access": lambda document, facts: of_access(facts),
+    "access": lambda document, facts: of_access(facts, warning=False),
     "takeover": lambda document, facts: iter(takeover.findings(facts)),
 }

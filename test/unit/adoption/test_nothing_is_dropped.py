@@ -83,7 +83,8 @@ def adopted(cib=CIB, corosync=COROSYNC, server=SERVER):
     target = access.wanted(database, {"hadb": pillar})
     return pillar, items.by_fate([
         *of_cluster.items(cib, cib_wanted.wanted(site)), *of_corosync.items(text, site),
-        *of_server.settings(server, config, {}), *of_server.accounts({"databases": {}}, facts, target, config, resolves=True),
+        *of_server.settings(server, config, {}),
+        *of_server.accounts({"databases": {}}, facts, target, config, resolves=True),
     ])  # fmt: skip
 
 

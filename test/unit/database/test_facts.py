@@ -71,6 +71,14 @@ def test_empty_lines_between_objects_are_left_out() -> None:
     assert db_facts.rows('{"a": 1}\n\n \n{"b": 2}\n', "mariadb") == [{"a": 1}, {"b": 2}]
 
 
+DURABLE = {
+    "innodb_flush_log_at_trx_commit": "1",
+    "sync_binlog": 1,
+    "innodb_doublewrite": "on",
+    "innodb_flush_method": "O_DIRECT",
+}
+
+
 def test_a_durable_server_is_safe_in_either_spelling_and_its_settings_are_told() -> None:
     assert db_facts.durability(DURABLE | {"log_bin": "0"}) == {
         "safe": True,
