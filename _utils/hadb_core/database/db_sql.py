@@ -120,7 +120,8 @@ def grant(who: str, on: str, rights: Iterable[str]) -> str:
 
 def revoke(who: str, on: str, rights: Iterable[str]) -> str:
     """Return the opposite of :func:`grant`."""
-    return f"REVOKE {', '.join(sorted(rights))} ON {on} FROM {who};\n"
+    # One by one: MySQL takes a list of all global privileges for ALL, and revokes those on databases too.
+    return "".join(f"REVOKE {right} ON {on} FROM {who};\n" for right in sorted(rights))
 
 
 def revoke_role(name: str, host: str, role: str, role_host: str | None) -> str:
