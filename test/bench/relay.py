@@ -17,7 +17,7 @@ from scenario.wait import until
 _RATE, _SECONDS, _ROUNDS = 1000, 10, 3
 _VIP = relay_pair.VIPS[0]
 _ACTIVE = (
-    "from hadb_core.monitor.relay import Relay; "
+    "from relay_pair import Relay; "
     f"Relay({relay_pair.VIPS}, {relay_pair.NICS}, {relay_pair.links(1, 2)}).run()"
 )
 

@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 import ctypes
+import os
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from scenario.wait import until
 
+from hadb_core.monitor import signatures
 from hadb_core.monitor.relay import Relay
 
 VIPS = ("192.0.2.50", "2001:db8::50")
 NICS = ("hb1", "hb2")
 _NEW_NETWORK = 0x40000000
+
+# Every relay of a process that imports this has the same key, and none reads this machine's.
+_key = os.memfd_create("authkey")
+os.write(_key, b"lab-only" * 32)
+signatures.KEY_FILE = Path(f"/proc/self/fd/{_key}")
 
 
 class Host:

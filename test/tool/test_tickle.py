@@ -18,7 +18,7 @@ import relay_pair
 from relay_pair import Host
 from scenario.wait import until
 
-from hadb_core.monitor import clients, netlink, packets, relay, tickle, vips
+from hadb_core.monitor import clients, netlink, packets, relay, signatures, tickle, vips
 from hadb_core.monitor.relay import Relay, successors
 from hadb_core.port import tap
 
@@ -143,19 +143,28 @@ def test_a_node_that_has_rebooted_is_told_its_own_connections_and_its_peer_keeps
     with active.does(socket.socket, socket.AF_INET, socket.SOCK_DGRAM) as earlier_boot:
         earlier_boot.bind((own, port))
         for some in (left[:25], left[25:]):
-            earlier_boot.sendto(a_day_longer_up + b"".join(map(relay._entry, some)), (other, port))
+            datagram = _signed(a_day_longer_up + b"".join(map(relay._entry, some)), peer)
+            earlier_boot.sendto(datagram, (other, port))
     until(lambda: len(peer._young) == len(left), 30, "the peer has not heard of them")
     rebooted = relay_pair.started(active, 1, 2)
     until(lambda: heard.update(rebooted.take()) or heard == set(left), 30, lambda: f"it knows {len(heard)}")
     assert peer.take() == left
 
 
-def _say(host: Host, nic: str, link: list, client_port: int) -> packets.Connection:
+def _signed(message: bytes, receiver: Relay) -> bytes:
+    """Return a datagram as from a monitor that has the key and has met the receiver."""
+    (datagram,) = signatures.Signatures().signed(message, receiver.signatures._name)
+    return datagram
+
+
+def _say(host: Host, nic: str, link: list, client_port: int, receiver: Relay) -> packets.Connection:
     """Send the peer one entry from a link's address, through a NIC."""
     own, other, port = link
     entry = packets.Connection(relay_pair.VIPS[0], 3306, "192.0.2.1", client_port)
     with host.does(relay._opened, nic, own, other, port) as sender:
-        sender.send(relay._HEADER.pack(relay._VERSION, time.monotonic(), 0) + relay._entry(entry))
+        sender.send(
+            _signed(relay._HEADER.pack(relay._VERSION, time.monotonic(), 0) + relay._entry(entry), receiver)
+        )
     return entry
 
 
@@ -174,9 +183,11 @@ def test_the_relay_does_not_hear_the_peers_address_on_the_client_nic(
     if is_control:
         monkeypatch.setattr(relay, "_bind_to", lambda *_: None)
     own = relay_pair.started(active, 1, 2)
-    stray = _say(client, "eth0", link, 40000)
+    stray = _say(client, "eth0", link, 40000, own)
     until(
-        lambda: _say(passive, relay_pair.NICS[number], link, 40001) in own.peek(), 30, "the peer is not heard"
+        lambda: _say(passive, relay_pair.NICS[number], link, 40001, own) in own.peek(),
+        30,
+        "the peer is not heard",
     )
     assert (stray in own.peek()) == is_control
 

@@ -17,7 +17,7 @@ DOORS = {
     "fencing": set(),
     "pacemaker": {"storage"},
     "status": {"pacemaker", "effects", "checks"},
-    "monitor": {"pacemaker", "database", "effects", "checks", "status", "port"},
+    "monitor": {"pacemaker", "database", "corosync", "effects", "checks", "status", "port"},
     "port": {"effects"},
     "adoption": {"pacemaker", "storage", "database", "corosync"},
     "past": set(),

@@ -58,7 +58,7 @@ class Clients:
         self._next_look, self._silent_looks = node.now + _UNHEARD, 0
 
     def unheard_peer(self) -> Finding | None:
-        """Return that the peer has had a relay at two looks in a row, and nothing comes from it."""
+        """Return that the peer has had a relay at two looks in a row, and nothing comes from it that counts."""
         node = self._node
         if time.monotonic() - self.relay.heard_at < _UNHEARD or not node.relay:
             self._silent_looks = 0
@@ -70,11 +70,18 @@ class Clients:
                 )
         if self._silent_looks < 2:
             return None
-        return finding(
-            "relay-silent",
-            f"{node.name} does not hear of new connections to {node.other}, so their clients may hang after a failover",
-            f"allow UDP port {node.relay[0][-1]} on the heartbeat links, both ways",
+        found = (
+            f"{node.name} does not hear of new connections to {node.other}, "
+            "so their clients may hang after a failover"
         )
+        remedy = f"allow UDP port {node.relay[0][-1]} on the heartbeat links, both ways"
+        if time.monotonic() - self.relay.rejected_at < _UNHEARD:
+            found += f". Datagrams come that are not signed with the Corosync key of {node.name}"
+            remedy = (
+                "if the nodes have different releases of hadb, `salt-run hadb.deploy`. "
+                "If they have different keys, `salt-run hadb.rotate key=True`"
+            )
+        return finding("relay-silent", found, remedy)
 
     def findings(self) -> list[Finding]:
         """Return that a write to the volume does not end."""

@@ -17,7 +17,7 @@ _VALID = 3  # s for which the peer's word counts; it is repeated every second
 
 
 class PeerStall:
-    """Both sides. The relay is not authenticated, so this changes the status, and moves or fences nothing."""
+    """Both sides. This changes the status, and moves or fences nothing."""
 
     def __init__(self, node: Node, disks: Disks, relay: Relay) -> None:
         self._node, self._disks, self._relay = node, disks, relay

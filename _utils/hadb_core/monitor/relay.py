@@ -2,7 +2,7 @@
 
 The peer keeps those that the list on the volume does not have yet. Both nodes send from the port that they receive on,
 so a stateful firewall takes the other's datagrams for replies. A rebooted node gets its connections back.
-The words of ``last_resort`` and ``peer_stall`` travel the same way.
+The words of ``last_resort`` and ``peer_stall`` travel the same way. ``signatures`` says which datagrams count.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import threading
 import time
 from collections.abc import Callable, Collection, Sequence
 
+from hadb_core.monitor import signatures
 from hadb_core.monitor.packets import Connection
 from hadb_core.monitor.unanswered import Syns
 from hadb_core.port import bpf, instance, sockets, tap
@@ -58,6 +59,8 @@ class Relay:
         Such SYNs of the peer. After a tickle, a firewall would take their connections for closed.
     saved_at, heard_at
         When the list on the volume was made, 0 unless this node keeps it; when the peer last sent anything.
+    rejected_at
+        When a datagram last came that was not signed with this node's key.
     told
         For each word, the numbers of one that the peer has sent and nobody has taken.
     """
@@ -71,6 +74,7 @@ class Relay:
     ) -> None:
         self.unanswered = Syns()
         self.saved_at, self.heard_at = 0.0, -math.inf
+        self.signatures, self.rejected_at = signatures.Signatures(), -math.inf
         self.told = {word: queue.Queue[tuple[float, float]](1) for word in (REQUEST, CONSENT, STALL)}
         self._vips, self._keep = vips, keep
         self._wanted = [
@@ -94,7 +98,7 @@ class Relay:
 
     def tell(self, word: bytes, first: float, second: float) -> None:
         """Send :data:`REQUEST`, :data:`CONSENT` or :data:`STALL`."""
-        self._send_datagram(_HEADER.pack(word, first, second))
+        self._send_signed(_HEADER.pack(word, first, second))
 
     def heard(self, word: bytes) -> tuple[float, float] | None:
         """Take the numbers of a word that the peer has sent, without waiting for one."""
@@ -145,34 +149,43 @@ class Relay:
             if some:
                 self._send([_entry(Connection(*one.destination, *one.source)) for one in some], word)
 
-    def _send(self, entries: Sequence[bytes], word: bytes = _VERSION) -> None:
-        self._send_datagram(_HEADER.pack(word, time.monotonic(), self.saved_at) + b"".join(entries))
+    def _send(self, entries: Sequence[bytes], word: bytes = _VERSION, receiver: bytes = b"") -> None:
+        self._send_signed(_HEADER.pack(word, time.monotonic(), self.saved_at) + b"".join(entries), receiver)
 
-    def _send_datagram(self, datagram: bytes) -> None:
-        # The relay's thread may open a link while another one sends.
-        for link in list(self._links.values()):
-            # A cable may be cut, or the peer down.
-            with contextlib.suppress(OSError):
-                link.send(datagram)
+    def _send_signed(self, message: bytes, receiver: bytes = b"") -> None:
+        for datagram in self.signatures.signed(message, receiver):
+            # The relay's thread may open a link while another one sends.
+            for link in list(self._links.values()):
+                # A cable may be cut, or the peer down.
+                with contextlib.suppress(OSError):
+                    link.send(datagram)
 
     def _receive(self, link: socket.socket) -> None:
         with contextlib.suppress(OSError):
             for _ in range(_IN_A_TURN):
-                self.hear(link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size))
+                self.hear(link.recv(_HEADER.size + _IN_A_DATAGRAM * _ENTRY.size + signatures.SIZE))
 
     def hear(self, datagram: bytes) -> None:
         """Take in a datagram from the peer's address. It may hold any bytes."""
-        if len(datagram) < _HEADER.size:
+        if (opened := self.signatures.opened(datagram)) is None:
+            self.rejected_at = time.monotonic()
             return
-        version, sent_at, saved_at = _HEADER.unpack_from(datagram)
+        if opened.stranger:
+            self._send([], receiver=opened.stranger)
+        self._believe(opened.message)
+
+    def _believe(self, message: bytes) -> None:
+        if len(message) < _HEADER.size:
+            return
+        version, sent_at, saved_at = _HEADER.unpack_from(message)
         if version in self.told:
             with contextlib.suppress(queue.Full):
                 self.told[version].put_nowait((sent_at, saved_at))
         # Entries dated NaN would never expire, and a list from the future would expire them all.
         if version not in (_VERSION, _UNANSWERED) or not 0 <= saved_at <= sent_at < math.inf:
             return
-        starts = range(_HEADER.size, len(datagram) - _ENTRY.size + 1, _ENTRY.size)
-        entries = [datagram[start : start + _ENTRY.size] for start in starts]
+        starts = range(_HEADER.size, len(message) - _ENTRY.size + 1, _ENTRY.size)
+        entries = [message[start : start + _ENTRY.size] for start in starts]
         valid = {
             entry: one for entry in entries if (one := _connection(entry)).vip in self._vips and is_valid(one)
         }

@@ -60,6 +60,7 @@ class Monitor:
             self._clients.run,
             self._clients.save,
             self._clients.relay.run,
+            self._clients.relay.signatures.follow_key,
             *(forwarder.run for forwarder in self._clients.forwarders.values()),
             self._server.run,
             self._vips.run,

@@ -103,6 +103,11 @@ def mute_relay(host):
     host.watch()
 
 
+def unsigned_relay(host):
+    host.monitor._clients.relay.hear(b"hadb1" + bytes(16))
+    mute_relay(host)
+
+
 def fill_volume(host):
     host.patch.setattr(files, "room", lambda _path: 0)
 
@@ -368,6 +373,7 @@ HARMS = (
     Harm("vip-is-source", "start from the VIP", lambda host: setattr(host, "source", "10.20.0.50")),
     Harm("vip-unreachable", "cannot connect", later=lambda host: host.monitor._vips._failures.update(vip=(0, "no"))),
     Harm("relay-silent", "does not hear of new connections", later=mute_relay),
+    Harm("relay-silent", "not signed with the Corosync key", later=unsigned_relay),
     Harm("server-silent", "does not answer", later=lambda host: setattr(host, "server_answers", False)),
     *map(of_server, ("commits-stalled", "writes-blocked", "connections-full", "overloaded", "read-only")),
     *map(of_server, ("server-refuses", "upgrade-due", "off-volume")),

@@ -29,6 +29,15 @@ def node(tmp_path):
     return made
 
 
+@pytest.fixture
+def key_file(monkeypatch, tmp_path):
+    """Corosync's key, for every relay that is made afterwards."""
+    file = tmp_path / "authkey"
+    file.write_bytes(b"lab-only" * 32)
+    monkeypatch.setattr("hadb_core.monitor.signatures.KEY_FILE", file)
+    return file
+
+
 class Cluster:
     """Answers from Pacemaker 3.0.0's captured output, whatever the order of the questions."""
 

@@ -38,7 +38,7 @@ class Side:
 
 
 @pytest.fixture
-def pair(node, cluster, monkeypatch, tmp_path):
+def pair(node, cluster, monkeypatch, tmp_path, key_file):
     monkeypatch.setattr(heartbeat, "missing_vote", lambda _: None)
     monkeypatch.setattr(last_resort, "directly", cluster)
     for name in ("KERNEL_LOG", "SYSRQ"):
@@ -48,6 +48,9 @@ def pair(node, cluster, monkeypatch, tmp_path):
     monkeypatch.setattr(node, "has_volume", lambda: True)
     one, other = socket.socketpair(type=socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
     db1, db2 = Side(node, one), Side(peer, other)
+    db1.relay._send([])
+    for side in (db2, db1, db2, db1):
+        side.relay._receive(side.link)
 
     def resets_within(seconds, db1_stalls=True, db2_stalls=False):
         for _ in range(seconds):

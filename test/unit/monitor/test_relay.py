@@ -72,10 +72,10 @@ def assert_usable(connections):
     assert clients.unpacked(clients.packed(connections)) == set(connections)
 
 
-def test_a_datagram_of_release_1_2_is_understood():
+def test_a_message_has_the_form_of_release_1_2():
     peer = relay.Relay(VIPS, [], [])
     mapped = "00000000000000000000ffff"
-    peer.hear(
+    peer._believe(
         b"hadb1" + bytes.fromhex(f"408f400000000000 {0:016} {mapped}c0000232 0cea {mapped}c0000201 9c40")
     )
     assert peer.take() == GOOD[:1]
@@ -84,23 +84,23 @@ def test_a_datagram_of_release_1_2_is_understood():
 @pytest.mark.parametrize("bad", [*BAD, GOOD[0]._replace(vip="192.0.2.51")])
 def test_a_bad_or_cut_entry_spoils_no_other_of_its_datagram(bad):
     peer = relay.Relay(VIPS, [], [])
-    peer.hear(datagram([GOOD[0], bad, GOOD[1], bad])[:-1])
+    peer._believe(datagram([GOOD[0], bad, GOOD[1], bad])[:-1])
     assert peer.take() == GOOD
 
 
 @pytest.mark.parametrize("times", [(math.nan, 0), (math.inf, 0), (1000, math.nan), (1000, 2000), (-1, 0)])
 def test_a_datagram_with_impossible_times_neither_adds_nor_expires_anything(times):
     peer = relay.Relay(VIPS, [], [])
-    peer.hear(datagram(GOOD[:1]))
-    peer.hear(datagram(GOOD[1:], *times))
+    peer._believe(datagram(GOOD[:1]))
+    peer._believe(datagram(GOOD[1:], *times))
     assert peer.take() == GOOD[:1]
 
 
 def test_a_client_that_has_connected_after_all_is_not_spared_the_tickles():
     peer = relay.Relay(VIPS, [], [])
-    peer.hear(b"hadb-" + datagram(GOOD)[5:])
+    peer._believe(b"hadb-" + datagram(GOOD)[5:])
     assert (peer.peek(), peer.unanswered.connections()) == ([], set(GOOD))
-    peer.hear(datagram(GOOD[:1]))
+    peer._believe(datagram(GOOD[:1]))
     assert (peer.peek(), peer.unanswered.connections()) == (GOOD[:1], set(GOOD[1:]))
 
 
@@ -110,12 +110,12 @@ def test_after_any_datagrams_the_relay_keeps_only_usable_entries_and_expires_the
     for _ in range(300):
         data = datagram(chance.choices(GOOD + BAD, k=4), *chance.choices(TIMES, k=2))
         word = chance.choice((b"hadb1", b"hadb1", b"hadb-", relay.REQUEST, relay.CONSENT))
-        peer.hear(
+        peer._believe(
             chance.choice((data, damaged(chance, word + data[5:]), chance.randbytes(chance.randrange(99))))
         )
         assert_usable([*peer.peek(), *peer.unanswered.connections()])
     assert_usable(relay.successors(peer.peek()))
-    peer.hear(datagram(GOOD, 5000, 4999))
+    peer._believe(datagram(GOOD, 5000, 4999))
     assert peer.take() == GOOD
 
 
