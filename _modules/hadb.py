@@ -213,10 +213,10 @@ def this_run():
         salt db1 hadb.this_run
     """
     environment, given = _formula()[0], _given()
-    has_secrets = document_faults.of_one_run(given.get("hadb", {}))
+    is_refused = document_faults.of_one_run(given.get("hadb", {}))
     return {
         **({"saltenv": environment} if environment != "base" else {}),
-        **({"pillar": given} if given and not has_secrets else {}),
+        **({"pillar": given} if given and not is_refused else {}),
     }
 
 

@@ -66,7 +66,7 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
         ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
         ``offsite``, ``feature_set``, ``switchover``, ``top``, ``clock``.
     pillar
-        What counts besides the minion's own for this job, as for ``state.apply``.
+        What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
 
     Each topic's value is its facts, or ``{"error": text}`` when it could not be read. ``digest`` is added: the
     fingerprint of the pillar that they were read by.

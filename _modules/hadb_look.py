@@ -1,10 +1,11 @@
 """All that a run of ``hadb.orch`` asks of a node on which nothing is left to do, in one job. Salt knows it as ``hadb.look``."""
 
+from collections.abc import Sequence
 from typing import Any
 
 from hadb_core import resources
 from hadb_core.findings import is_error
-from hadb_core.orch import remote
+from hadb_core.orch import due, remote
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
 
@@ -22,28 +23,26 @@ def __virtual__() -> str:
 
 def look(
     topics: list[str],
-    questions: list[str],
-    sls: list[str],
+    questions: Sequence[str] = (),
+    sls: Sequence[str] = (),
     queue: int = 1,
     code: dict[str, str] | None = None,
     pillar: dict[str, Any] | None = None,
     saltenv: str | None = None,
 ) -> dict[str, Any] | list[str]:
     """
-    Internal. Return facts, the answers of other functions, and what SLS files would change.
+    Internal. Return facts, what Corosync has pending, and what the steps of ``hadb.orch`` would change.
 
     topics
         As for ``hadb.facts``. ``cluster`` has to be among them.
-    questions
-        Functions without arguments.
-    sls
-        What is predicted, with ``test=True``.
-    queue
-        Has no effect.
+    questions, sls, queue
+        Have no effect. The caller does not choose what runs.
     code
         As for ``hadb.version``.
-    pillar, saltenv
-        As for ``state.apply``.
+    pillar
+        As for ``hadb.facts``.
+    saltenv
+        That of the run. Nothing is predicted unless it is where this minion finds the formula by itself.
 
     ``{"hadb.version": {...}, "hadb.facts": {...}, "states": {...}, "corosync.pending": {...}}``. Where this minion lacks some of the
     code there is only the version; where the database does not run there are only the facts: the steps that follow look at the rest
@@ -53,7 +52,7 @@ def look(
 
     .. code-block:: bash
 
-        salt 'db*' hadb.look '[cluster]' '[corosync.pending]' '[hadb]'
+        salt 'db*' hadb.look '[cluster]'
     """
     version = __salt__["hadb.version"](code)
     if version["outdated"] or version["stale"]:
@@ -67,19 +66,22 @@ def look(
         **({"saltenv": saltenv} if saltenv else {}),
     }
     with asking_once(*_STEADY), documents.overlaid(__pillar__, pillar):
-        found = _look(topics, questions, sls, how)
+        found = _look(topics, how)
     return found["states"] if remote.rival(found.get("states")) else {"hadb.version": version, **found}
 
 
-def _look(topics: list[str], questions: list[str], sls: list[str], how: dict[str, Any]) -> dict[str, Any]:
+def _look(topics: list[str], how: dict[str, Any]) -> dict[str, Any]:
     facts = __salt__["hadb.facts"](topics)
     cluster = facts["cluster"]
     if is_error(cluster) or not cluster["resources"].get(resources.SERVER, {}).get("active"):
         return {"hadb.facts": facts}
     # While there is no database clients are tried for long.
     facts.update(__salt__["hadb.facts"](["clients"]))
-    found = {"hadb.facts": facts, **{name: __salt__[name]() for name in questions}}
-    found["states"] = __salt__["state.sls"](",".join(sls), test=True, **how)
+    found = {"hadb.facts": facts, **{name: __salt__[name]() for name in due.QUESTIONS}}
+    # The SLS files of another environment may hold anything.
+    if "saltenv" in how and how["saltenv"] != __salt__["hadb.this_run"]().get("saltenv", "base"):
+        return {**found, "states": f"hadb:saltenv is not {how['saltenv']}, so nothing was predicted"}
+    found["states"] = __salt__["state.sls"](",".join(due.SLS), test=True, **how)
     # Of the states that would fail; this job has not.
     __context__.pop("retcode", None)
     return found

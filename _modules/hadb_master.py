@@ -71,6 +71,10 @@ def ask(
 
         salt-run salt.cmd hadb_master.ask test.ping with_pillar=True
     """
+    # An ACL of `hadb.*` is a regular expression that admits this function too, and a minion on the master's machine
+    # would publish the job as root.
+    if __opts__.get("__role") != "master":
+        raise Refused("this works only on the master, not as a job of a minion", "use `salt-run` there")
     if not arg and function in __context__.get(_TOLD, {}):
         return {"found": __context__[_TOLD].pop(function), "failed": {}}
     nodes = nodes or _nodes()

@@ -29,7 +29,7 @@ def well(name: str, running: bool = False) -> bool:
         salt 'db*' hadb_unit.well corosync running=True
     """
     wanted: dict[str, Any] = {**_WELL, "ActiveState": "active"} if running else _WELL
-    argv = ["systemctl", "show", f"--property={','.join(wanted)}", name]
+    argv = ["systemctl", "show", f"--property={','.join(wanted)}", "--", name]
     try:
         said = run(__salt__["cmd.run_all"], argv).out
     except CommandFailed:

@@ -153,16 +153,14 @@ def modules_synced(name, nodes):
     return _ret(name, True, f"Both nodes have hadb {VERSION}", done["changes"])
 
 
-def work_found(name, nodes, sls, queue=1):
+def work_found(name, nodes, sls=(), queue=1):
     """
     Look with one question whether there is anything to do, and return that as a change: for the steps' ``onchanges``.
 
     nodes
         ``{node: minion id}``.
-    sls
-        All that the steps would apply to the nodes.
-    queue
-        Has no effect.
+    sls, queue
+        Have no effect.
 
     Both minions need hadb's modules as the master has them, every check has to pass, and no state may have anything to change.
 
@@ -171,11 +169,11 @@ def work_found(name, nodes, sls, queue=1):
         hadb there is something to do:
           hadb.work_found:
             - nodes: {db1: db1.example.org, db2: db2.example.org}
-            - sls: [hadb, hadb.cluster]
     """
     try:
         document = __salt__["hadb.document"]()
-        questions = [list(due.TOPICS), list(due.QUESTIONS), list(sls)]
+        # A node of release 1.3.0, as at the start of an upgrade, needs all three.
+        questions = [list(due.TOPICS), list(due.QUESTIONS), list(due.SLS)]
         how = {"code": __salt__["hadb_master.code"](), **__salt__["hadb.this_run"]()}
         if __opts__.get("pillar_cache"):
             # The nodes' dry run would go by the cache, and the pillar's fingerprint leaves passwords out.

@@ -16,7 +16,7 @@
 {% set both = nodes.values() | list %}
 
 {{ turn("no other run is under way") }}
-{{ look("there is something to do", nodes, ["hadb.package.bmc", "hadb", "hadb.cluster", "hadb.cluster.start", "hadb.cluster.cib"]) }}
+{{ look("there is something to do", nodes) }}
 {{ check("modules are on both nodes", "hadb.modules_synced", nodes=nodes) }}
 {{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "sbd", "configuration"]) }}
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}

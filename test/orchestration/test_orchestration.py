@@ -176,6 +176,8 @@ def test_a_pillar_that_is_given_for_one_run_counts_on_the_nodes_in_that_run(site
     assert (site.pretend / "pillar of db1").read_text() == "{'allow_restart': True}"
     secret = site.orchestrate("pillar={hadb: {database: {accounts: {nova: {password: only-for-once}}}}}")[1]
     assert "has a secret" in failed_comment(secret)
+    program = site.orchestrate("pillar={hadb: {database: {binary: /nowhere/mine}}}")[1]
+    assert "hadb:database: `pillar=` may only have hadb:pacemaker" in failed_comment(program)
 
 
 @pytest.mark.faults

@@ -10,6 +10,7 @@ from inline_snapshot import snapshot
 
 from documents import document, load
 from hadb_core import VERSION
+from hadb_core.orch import due
 from hadb_core.pacemaker.cib_wanted import wanted
 from hadb_core.pillar.document import redacted
 
@@ -239,8 +240,8 @@ def test_one_look_covers_all_that_a_run_applies(minion):
     (look,) = [one for one in steps if one["fun"] == "work_found"]
     on_it = [{look["state"]: look["__id__"]}]
     applied = {one["sls"] for one in steps if one["fun"] == "applied" and one["onchanges"] == on_it}
-    assert applied == set(look["sls"])
-    together = minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", ",".join(look["sls"]))
+    assert applied == set(due.SLS)
+    together = minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", ",".join(due.SLS))
     assert all(isinstance(one, dict) for one in together), together
 
 

@@ -14,6 +14,8 @@ TOPICS = tuple(dict.fromkeys((*_PREFLIGHT, *(topic for proof in _BUILT for topic
 """What to ask both nodes for; ``clients`` they add by themselves where the database runs."""
 QUESTIONS = ("corosync.authkey_fingerprint", "corosync.pending")
 """What the steps ask that are never left out."""
+SLS = ("hadb.package.bmc", "hadb", "hadb.cluster", "hadb.cluster.start", "hadb.cluster.cib")
+"""All that the steps would apply to the nodes."""
 
 
 def older(versions: Mapping[str, Mapping[str, Any]]) -> str:

@@ -8,7 +8,7 @@ import json
 from collections.abc import Iterator, Mapping, MutableMapping
 from typing import Any
 
-from hadb_core.errors import Invalid
+from hadb_core.errors import Invalid, Refused
 from hadb_core.pillar import derived, readers, secret_faults
 from hadb_core.pillar.plain import plain
 from hadb_core.pillar.schema import SCHEMA
@@ -52,9 +52,28 @@ def beyond(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
     return found
 
 
+def not_for_one_run(given: Mapping[str, Any]) -> list[str]:
+    """Return the keys of a job's ``pillar=`` that only the pillar's files may have.
+
+    These name programs that root runs and addresses that get passwords. Who may ask a node for facts must not choose them.
+
+    >>> not_for_one_run({"hadb": {"pacemaker": {"allow_restart": True}, "database": {"binary": "/tmp/mine"}}})
+    ['hadb:database']
+    """
+    if not isinstance(ours := given.get("hadb", {}), Mapping):
+        return ["hadb"]
+    others = [str(key) for key in given if key != "hadb"]
+    return [*others, *(f"hadb:{key}" for key in ours if key != "pacemaker")]
+
+
 @contextlib.contextmanager
 def overlaid(pillar: MutableMapping[str, Any], given: Mapping[str, Any] | None) -> Iterator[None]:
     """Let a minion's ``__pillar__`` say for one job what was given for one run."""
+    if keys := not_for_one_run(given or {}):
+        raise Refused(
+            f"`pillar=` has {', '.join(keys)}, and may only have hadb:pacemaker",
+            "write it into the pillar's file",
+        )
     if not given or "hadb" not in pillar:
         yield
         return

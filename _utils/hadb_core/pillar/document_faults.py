@@ -13,7 +13,7 @@ from hadb_core.database import db_content
 from hadb_core.errors import Invalid
 from hadb_core.fencing import ipmi_access
 from hadb_core.pillar import account_faults, interfaces, network_faults, property_faults, setting_faults
-from hadb_core.pillar.document import layers, redacted
+from hadb_core.pillar.document import layers, not_for_one_run, redacted
 from hadb_core.pillar.key_faults import missing
 from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_nodes import NODE
@@ -63,10 +63,13 @@ def of_pillar(defaults: Document, os_family: Document, release: str, pillar: Any
 
 def of_one_run(given: Any) -> list[str]:
     """Return why what ``pillar=`` says below ``hadb`` cannot be passed on to the nodes."""
-    if redacted(given) == given:
-        return []
+    if redacted(given) != given:
+        return [
+            "hadb: `pillar=` has a secret, which would stay in the job cache; write it into the pillar's file"
+        ]
     return [
-        "hadb: `pillar=` has a secret, which would stay in the job cache; write it into the pillar's file"
+        f"{key}: `pillar=` may only have hadb:pacemaker; write it into the pillar's file"
+        for key in not_for_one_run({"hadb": given})
     ]
 
 

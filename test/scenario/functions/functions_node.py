@@ -54,7 +54,7 @@ NODE = (
     Call("hadb.faults", PASSIVE, {}, lambda a, k: a == []),
     Call("hadb.version", PASSIVE, {"code": {"modules/hadb.py": "0" * 64, "modules/nowhere.py": "0" * 64}},
          lambda a, k: a["core"] == VERSION and a["stale"] == [] and a["outdated"] == ["modules/hadb.py", "modules/nowhere.py"]),
-    Call("hadb.look", PASSIVE, {"topics": ["cluster"], "questions": ["corosync.pending"], "sls": ["hadb.verify.node"]},
+    Call("hadb.look", PASSIVE, {"topics": ["cluster"]},
          lambda a, k: a["corosync.pending"]["impact"] == "none" and a["states"] and a["hadb.facts"]["clients"]),
     Call("hadb_unit.well", PASSIVE, {"name": "corosync", "running": True}, lambda a, k: a is True),
     Call("hadb.lacking", PASSIVE, {}, lambda a, k: a == []),

@@ -25,7 +25,7 @@ def node(cluster: Any, version: Any = GOOD) -> tuple[Any, list[str]]:
         did.extend(topics)
         return {topic: cluster if topic == "cluster" else topic for topic in topics}
 
-    def predicted(sls: str, test: bool, queue: int) -> dict[str, Any]:
+    def predicted(sls: str, test: bool, queue: int, **_: Any) -> dict[str, Any]:
         assert test and not queue
         did.append(sls)
         module.__context__["retcode"] = 2
@@ -34,7 +34,10 @@ def node(cluster: Any, version: Any = GOOD) -> tuple[Any, list[str]]:
     salt = {
         "hadb.version": lambda code: version,
         "hadb.facts": told,
+        "hadb.this_run": dict,
+        "corosync.authkey_fingerprint": lambda: "f00",
         "corosync.pending": lambda: PENDING,
+        "pacemaker.stop": lambda: did.append("stop"),
         "state.sls": predicted,
         "state.running": list,
     }
@@ -44,11 +47,26 @@ def node(cluster: Any, version: Any = GOOD) -> tuple[Any, list[str]]:
 
 def test_a_node_of_a_whole_cluster_tells_everything_at_once() -> None:
     module, did = node(facts.cluster())
-    found = module.look(["cluster", "luns"], ["corosync.pending"], ["hadb", "hadb.cluster"], queue=8)
-    assert did == ["cluster", "luns", "clients", "hadb,hadb.cluster"]
+    found = module.look(["cluster", "luns"], queue=8)
+    assert did == ["cluster", "luns", "clients", ",".join(due.SLS)]
     assert (found["corosync.pending"], found["states"]) == (PENDING, DONE)
     # What the states would fail with is their result, not this job's.
     assert module.__context__ == {}
+
+
+def test_the_caller_chooses_neither_a_function_nor_an_sls() -> None:
+    module, did = node(facts.cluster())
+    module.look(["cluster"], ["pacemaker.stop"], ["hadb.removed"])
+    assert did == ["cluster", "clients", ",".join(due.SLS)]
+
+
+def test_the_caller_does_not_choose_the_environment_and_the_run_then_leaves_no_step_out() -> None:
+    module, did = node(facts.cluster())
+    found = module.look(["cluster"], saltenv="mine")
+    assert did == ["cluster", "clients"]
+    assert due.predicted({"db1": found["states"]}).startswith("db1: hadb:saltenv is not mine")
+    module.__salt__["hadb.this_run"] = lambda: {"saltenv": "mine"}
+    assert module.look(["cluster"], saltenv="mine")["states"] == DONE
 
 
 @pytest.mark.parametrize("cluster", [{"error": "no answer"}, {"running": False, "resources": {}}])
