@@ -92,4 +92,5 @@ def known(node: str, built: bool) -> dict[str, Any]:
         "takeover": {"ready": built, "active": "db1", "node": "db2", "left": [], "obstacles": []},
         "fenced": {"node": "db2", "at": None},
         "clients": [{"account": "nova", "address": "10.20.0.50", "ok": built, "error": "refused"}],
+        "access": [],
     }

@@ -27,6 +27,7 @@ def whole() -> dict[str, Any]:
             "certificates": {},
             "takeover": dict(READY),
             "clients": [{"account": "nova", "address": "10.20.0.50", "ok": True}],
+            "access": [],
         }
         for node in NODES
     }

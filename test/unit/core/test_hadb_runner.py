@@ -503,6 +503,7 @@ def test_a_silent_node_is_told_once(master):
             "reservations": "not checked: both nodes have to answer",
             "placement": "not checked: both nodes have to answer",
             "clients": "not checked: both nodes have to answer",
+            "access": "not checked: both nodes have to answer",
             "takeover": "not checked: both nodes have to answer",
             "retcode": 1,
         }
