@@ -306,7 +306,7 @@ def pending(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb"
     in_force = {row["name"].lower(): row["value"] for row in rows}
     given = [row["name"].lower() for row in rows if row.get("given")] + db_client.set_online(socket)
     text = files.text(config)
-    return db_pending.removed(text, in_force, given) | db_pending.pending(text, in_force)
+    return db_pending.shown(db_pending.removed(text, in_force, given) | db_pending.pending(text, in_force))
 
 
 def reachable(
@@ -372,7 +372,7 @@ def _prepared(datadir: pathlib.Path, account: pwd.struct_passwd, config: str) ->
     server_paths.make_on_volume(db_config.needs(fitted), account)
     if fitted == text:
         return config
-    files.replace(f"{db_server.DIRECTORY}/my.cnf", fitted)
+    files.replace(f"{db_server.DIRECTORY}/my.cnf", fitted, mode=db_config.MODE, owner=(0, account.pw_gid))
     return f"{db_server.DIRECTORY}/my.cnf"
 
 

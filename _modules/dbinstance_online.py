@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from hadb_core import arguments
+from hadb_core import arguments, secret_values
 from hadb_core.database import db_pending
 from hadb_core.effects import db_client, db_drain
 from hadb_core.errors import CommandFailed, NotProven, Refused
@@ -115,6 +115,9 @@ def drain(socket: str = SOCKET, test: bool = False) -> None:
 
 
 def _taken(name: str, value: str, socket: str) -> bool:
+    # In a statement a secret would reach the server's logs, so it waits for the next start.
+    if value == secret_values.HIDDEN:
+        return False
     try:
         db_client.execute(__salt__["cmd.run_all"], db_pending.set_global(name, value), socket)
     except CommandFailed as error:

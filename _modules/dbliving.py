@@ -6,12 +6,13 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, secret_values
 from hadb_core.adoption import items, of_server
 from hadb_core.database import db_accounts, db_config, db_facts, db_server
 from hadb_core.effects import db_client, db_contents, places
 from hadb_core.errors import Refused
 from hadb_core.pillar import access
+from hadb_core.pillar import document as documents
 from hadb_core.process import run
 
 __virtualname__ = "dbliving"
@@ -93,13 +94,13 @@ def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
         )
     if living["flavour"] != database["flavour"]:
         return items.by_fate([items.refused("server", living["flavour"], "correct hadb:database:flavour")])
-    config = db_config.of_document(document)
+    config = db_config.of_document(documents.with_secret_settings(document, __pillar__))
     there = db_contents.Server(__salt__["cmd.run_all"], living["variables"]["socket"], living["flavour"])
     contents, facts = there.read()
     target = access.wanted(database, __pillar__)
     resolves = living["variables"]["skip_name_resolve"] == "OFF"
     try:
-        settings = list(of_server.settings(living, config, _hidden(__salt__["dbtrial.variables"](document))))
+        settings = list(of_server.settings(living, config, __salt__["dbtrial.variables"](document)))
     except Refused as error:
         settings = [items.refused("server", error.reason, error.remedy)]
     settings += of_server.paths(living, point)
@@ -137,4 +138,4 @@ def _from_files(flavour: str, words: list[str]) -> list[str]:
 
 
 def _hidden(values: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: items.shown(name, value) for name, value in values.items()}
+    return {name: secret_values.shown(name, value) for name, value in values.items()}

@@ -6,6 +6,7 @@ Everything here is about one node and safe on any node at any time. The database
 
 import hashlib
 import pathlib
+import pwd
 from pathlib import Path
 from typing import Any
 
@@ -195,11 +196,13 @@ def read(path: str) -> str | None:
     return files.read(path)
 
 
-def write(path: str, text: str) -> None:
-    """Internal. Replace a file that everybody may read (0644, root) at once: readers see the old or the new text.
+def write(path: str, text: str, user: str = "mysql") -> None:
+    """Internal. Replace the option file at once: readers see the old or the new text.
 
     path, text
         The file and all that it shall hold.
+    user
+        The server's account; only its group and root may read the file.
 
     CLI Example:
 
@@ -208,7 +211,7 @@ def write(path: str, text: str) -> None:
         salt db1 dbnode.write /etc/hadb/my.cnf "$(cat my.cnf)"
     """
     files.keep(path, db_config.HEADER)
-    files.replace(path, text)
+    files.replace(path, text, mode=db_config.MODE, owner=(0, pwd.getpwnam(user).pw_gid))
 
 
 def _masked(unit: str) -> bool:

@@ -8,7 +8,7 @@ import contextlib
 import pathlib
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, secret_values
 from hadb_core.database import (
     db_config,
     db_facts,
@@ -17,6 +17,7 @@ from hadb_core.database import (
 )
 from hadb_core.effects import db_client, option_trial, places, server_paths
 from hadb_core.errors import NotReady
+from hadb_core.pillar import document as documents
 
 __virtualname__ = "dbtrial"
 
@@ -37,6 +38,8 @@ def faults(
     mount_point: str = "",
 ) -> list[str]:
     """Internal. Return why a server would not start on this node with an option file, one sentence each; empty if it would.
+
+    A value that the server would ignore or replace counts too, unless the option file that is there has it already.
 
     text
         The whole option file.
@@ -85,7 +88,10 @@ def variables(document: dict[str, Any]) -> dict[str, str]:
 
         salt db1 dbtrial.variables "$(cat document.json)"
     """
-    return option_trial.variables(__salt__["cmd.run_all"], document)
+    found = option_trial.variables(
+        __salt__["cmd.run_all"], documents.with_secret_settings(document, __pillar__)
+    )
+    return {name: secret_values.shown(name, value) or "" for name, value in found.items()}
 
 
 def of_pillar(document: dict[str, Any]) -> list[str]:
@@ -104,7 +110,10 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
         salt-call dbtrial.of_pillar "$(salt-call --out=json hadb.document | jq -c .local)"
     """
     database = document["database"]
-    text, path = db_config.of_document(document), database["config_file"]
+    text, path = (
+        db_config.of_document(documents.with_secret_settings(document, __pillar__)),
+        database["config_file"],
+    )
     chosen = db_config.of_server(text)
     profiles = places.apparmor(database["flavour"], binary=database["binary"])
     if not any(db_fitness.confined(database, document["backup"].get("directory", ""), profiles, chosen)):

@@ -34,7 +34,7 @@ from hadb_core.effects import (
     write_protection,
 )
 from hadb_core.errors import HadbError, Refused
-from hadb_core.fencing import ipmi_access
+from hadb_core.fencing import ipmi_access, ipmi_passwords
 from hadb_core.findings import DIGEST
 from hadb_core.monitor import packets
 from hadb_core.orch import firewall
@@ -157,8 +157,25 @@ def _system(settings: Settings) -> dict[str, Any]:
         "os": [__grains__.get("os", ""), str(__grains__.get("osmajorrelease", ""))],
         "has_own_packages": "packages" in (__pillar__.get("hadb") or {}),
         "placeholders": documents.placeholders(__pillar__.get("hadb")),
+        "new_placeholders": documents.placeholders(__pillar__.get("hadb"), _secrets_in_use(settings)),
         "uses_repository": restic.is_configured(settings["backup"].get("offsite", {}).get("repository")),
         **_paths(settings),
+    }
+
+
+def _secrets_in_use(settings: Settings) -> set[str]:
+    """Return the secrets that this node has been given already, but for the accounts', which it has as hashes."""
+    offsite = {}
+    with contextlib.suppress(ValueError):  # the run that asks is the one that would repair it
+        offsite = json.loads(files.read(restic.PATH) or "{}")
+    return {
+        *(
+            files.stripped(file)
+            for file in pathlib.Path(ipmi_passwords.DIRECTORY).glob("*")
+            if file.is_file()
+        ),
+        *offsite.get("environment", {}).values(),
+        *db_config.secrets(files.read(settings["database"]["config_file"]) or ""),
     }
 
 

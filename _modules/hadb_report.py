@@ -12,6 +12,7 @@ from typing import Any
 from hadb_core import files
 from hadb_core.errors import CommandFailed
 from hadb_core.orch import support_case
+from hadb_core.pillar import document as documents
 from hadb_core.process import run, without
 
 __virtualname__ = "hadb"
@@ -42,11 +43,11 @@ def collect(hours: int = 24) -> dict[str, int]:
 
         salt db1 hadb.collect hours=2
     """
-    hidden = set(support_case.secrets(__pillar__.get("hadb") or {}))
+    hidden = {text for _, text in documents.secrets(__pillar__.get("hadb") or {})}
     packed, count = io.BytesIO(), 0
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=6) as archive:
         for name, text in _texts(int(hours)):
-            data = without(text, hidden).encode()
+            data = without(support_case.cleaned(text), hidden).encode()
             about = tarfile.TarInfo(name)
             about.size, about.mtime, about.mode = len(data), int(time.time()), 0o600
             archive.addfile(about, io.BytesIO(data))

@@ -9,6 +9,7 @@ from hadb_core.database import db_apparmor, db_config, db_directories, db_node, 
 from hadb_core.effects import server_paths
 from hadb_core.errors import Invalid, NotReady
 from hadb_core.outcome import carry_out, converge
+from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
 
 __virtualname__ = "dbnode"
@@ -196,7 +197,8 @@ def configured(
     flavour, datadir, socket, pid_file, error_log, user, port, bind_address
         As in ``hadb:database`` (``user`` is the user's name).
     settings
-        More of ``[mysqld]``. One that weakens durability fails the state.
+        More of ``[mysqld]``. One that weakens durability fails the state. One that is ``(hidden)`` is read from
+        the pillar, and never shown; only root and the server's group can read the file.
     binary
         The server's program.
     mount_point
@@ -220,16 +222,18 @@ def configured(
             - bind_address: 0.0.0.0
             - settings: {innodb_buffer_pool_size: 8G}
     """
-    server = db_config.Server(
-        flavour, datadir, socket, pid_file, error_log, user, port, bind_address, settings, mount_point
-    )
+    places = (flavour, datadir, socket, pid_file, error_log, user, port, bind_address)
 
     def plan() -> Plan:
-        found = db_config.faults(settings)
+        whole = documents.revealed(settings, __pillar__)
+        found = db_config.faults(whole)
         if found:
             raise Invalid(found)
-        text = db_config.render(server)
-        steps = db_config.plan(name, __salt__["dbnode.read"](name), text)
+        text, there = (
+            db_config.render(db_config.Server(*places, whole, mount_point)),
+            __salt__["dbnode.read"](name),
+        )
+        steps = db_config.plan(name, there, text, user, server_paths.is_private(name, user))
         # A node without an option file may join a pair that has such a part: the preflight asks both nodes.
         old = server_paths.configured(name) if mount_point else None
         if old:
@@ -241,14 +245,16 @@ def configured(
                 raise Invalid([*found, f"{name} was not changed."])
         try:
             found = __salt__["dbtrial.faults"](
-                text, flavour, binary, settings, start=bool(steps), path=name, mount_point=mount_point
+                text, flavour, binary, settings, start=there != text, path=name, mount_point=mount_point
             )
         except NotReady:
             return replace(
                 steps, remarks=(*steps.remarks, "No server is installed yet to check the settings.")
             )
         if found:
-            raise Invalid([*found, f"{name} was not changed." if steps else f"{name} has this already."])
+            raise Invalid(
+                [*found, f"{name} was not changed." if there != text else f"{name} has this already."]
+            )
         return steps
 
     return _converge(name, plan, f"{name} is as wanted")

@@ -1,7 +1,12 @@
 """Conditions of the Pacemaker cluster; each is applied on one node and holds for the whole cluster."""
 
+from pathlib import Path
+
+from hadb_core import files
 from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.outcome import carry_out, converge
+from hadb_core.pacemaker import cib_devices
+from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
 
 __virtualname__ = "pacemaker"
@@ -54,6 +59,54 @@ def configured(name, document):
         test=__opts__["test"],
         done="The cluster is configured",
     )
+
+
+def secrets_present(name, document):
+    """
+    This node has the secrets of fence devices that Pacemaker reads from files, for root only. None is shown.
+
+    name
+        Pacemaker's directory for them.
+    document
+        As for ``configured``; the secrets come from the pillar.
+
+    Files of a device that has left the pillar are removed; those of the site's other resources stay.
+
+    .. code-block:: yaml
+
+        /var/lib/pacemaker/lrm/secrets:
+          pacemaker.secrets_present:
+            - document: {{ document | json }}
+    """
+
+    def wanted():
+        return {
+            Path(name, file): text
+            for place, key in cib_devices.stored(document).items()
+            for file, text in cib_devices.store_files(place, documents.secret(__pillar__, key)).items()
+        }
+
+    def plan():
+        texts = wanted()
+        # Of each secret that hadb has stored it has a file of its own too, which the next state removes.
+        there = {
+            path for path in Path(name).glob("fence-*/*")
+            if Path(cib_devices.SECRETS, f"{path.parent.name.removeprefix('fence-')}-{path.stem}").exists()
+        }
+        wrong = [path for path in texts if files.read(path) != texts[path] or path.stat().st_mode & 0o077]
+        return Plan((
+            *(Step("write", str(path), "not as in the pillar" if path.exists() else None, "as in the pillar") for path in wrong),
+            *(Step("remove", str(path), "not in the pillar", None) for path in sorted(there - set(texts))),
+        ))
+
+    def apply(planned):
+        for step in planned.steps:
+            if step.do == "write":
+                files.replace(step.path, wanted()[Path(step.path)], mode=0o600)
+            else:
+                Path(step.path).unlink()
+
+    return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="Pacemaker has the devices' secrets")
 
 
 def adoption_begun(name, document):

@@ -81,6 +81,11 @@ hadb leaves no configuration of the cluster:
     - name: /var/lib/pacemaker/cib
     - clean: True
 {% endif %}
+{% for path in salt["file.find"]("/var/lib/pacemaker/lrm/secrets", name="fence-*", type="d") %}
+hadb leaves no {{ path }}:
+  file.absent:
+    - name: {{ path }}
+{% endfor %}
 {# Last: until then a run that was interrupted finds a node here, also without a pillar. #}
 hadb leaves no /etc/hadb:
   file.absent:

@@ -8,14 +8,8 @@ from __future__ import annotations
 import re
 
 KEY = "hadb:backup:offsite:repository"
-_PASSWORD = re.compile(r"(//[^/:@\s]+):\S+@")
 # What is written, why it is wrong, and what is meant.
 _MISSPELLINGS = (
-    (
-        r"(sftp://[^/:@]+):\S+(@.*)",
-        "SFTP logs in with hadb:backup:offsite:ssh_key, not with a password",
-        r"\1\2",
-    ),
     (r"sftp:([^/:]*\[[^]]+\](?::\d+)?):?(/.*)", "restic ends the host at the first colon", r"sftp://\1/\2"),
     (
         r"sftp:([^/:]+):(\d{2,5})(:?/+(.*))",
@@ -35,12 +29,5 @@ def fault(url: str) -> str:
     """Return what is wrong with a URL and how to write it, ``""`` where nothing is."""
     for pattern, why, meant in _MISSPELLINGS:
         if found := re.fullmatch(pattern, url):
-            return (
-                f"{KEY}: is {shown(url)}, but {found.expand(why)}; write `repository: {found.expand(meant)}`"
-            )
+            return f"{KEY}: is {url}, but {found.expand(why)}; write `repository: {found.expand(meant)}`"
     return ""
-
-
-def shown(text: str) -> str:
-    """Return a text without the password of a URL in it."""
-    return _PASSWORD.sub(r"\1:(hidden)@", text)

@@ -6,6 +6,7 @@
 {% set database = hadb.database %}
 include:
   - hadb.package
+  - hadb.database.user
 {% if database.tls is defined %}
   - hadb.database.tls
 {% endif %}
@@ -26,6 +27,7 @@ hadb database is configured:
     - mount_point: {{ hadb.storage.filesystem.mount_point | json }}
     - require:
       - sls: hadb.package
+      - dbnode: hadb database account is present
 {% if database.tls is defined %}
       - dbtls: hadb database has its certificate
 {% endif %}

@@ -11,6 +11,11 @@
 {% endfor %}{% endfor %}
 {% endfor %}
 
+hadb fencing secrets are where Pacemaker reads them:
+  pacemaker.secrets_present:
+    - name: /var/lib/pacemaker/lrm/secrets
+    - document: {{ {"nodes": hadb.nodes} | json }}
+
 hadb fencing passwords are in place:
   ipmitool.passwords_present:
     - name: /etc/hadb/bmc

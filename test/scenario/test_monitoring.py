@@ -45,6 +45,7 @@ def test_a_failing_fencing_device_is_told_until_it_is_repaired(
         r"```yaml\n(hadb:.*?)```", (_HOWTO / "monitoring.md").read_text(encoding="utf-8"), re.DOTALL
     )
     exporter = yaml.safe_load(account)["hadb"]["database"]["accounts"]["exporter"]
+    exporter["password"] = exporter["password"].replace("change-me-", "lab-only-")
     with saying(converged, {"hadb:database:accounts:exporter": exporter}):
         converged.verb("salt-run", "hadb.deploy", timeout=ORCHESTRATION_SECONDS)
         for node in converged.nodes:

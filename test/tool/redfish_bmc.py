@@ -70,6 +70,10 @@ class Scripted(ThreadingHTTPServer):
         self.requests: list[str] = []
         self.seconds_per_answer = 0
 
+    def accept(self, username: str, password: str) -> None:
+        """Let this login in, and no other."""
+        self.authorization = f"Basic {base64.b64encode(f'{username}:{password}'.encode()).decode()}"
+
     def get_request(self) -> tuple[socket.socket, Any]:
         connection, client = super().get_request()
         return self.tls.wrap_socket(connection, server_side=True), client

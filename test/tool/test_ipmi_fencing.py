@@ -17,7 +17,7 @@ import pytest
 from bmc_simulator import PASSWORD, USER, Guard, Simulator, simulator
 from cib_chroot import run_all
 
-from hadb_core.errors import CommandFailed, NotProven
+from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.fencing.ipmi_answers import same_machine
 from support import ROOT, load
 
@@ -209,6 +209,14 @@ def test_a_password_that_the_bmc_shortens_is_taken_back(tmp_path: Path) -> None:
     with simulator(ADMIN, tmp_path, "admin"):
         changed = module(ADMIN, "administrator", "exactly-20-character")
         with pytest.raises(NotProven, match="the old one still works"):
+            changed.change_password(ADMIN)
+        assert changed.power_status(ADMIN) == "on"
+
+
+def test_a_bmc_is_not_given_the_examples_password(tmp_path: Path) -> None:
+    with simulator(ADMIN, tmp_path, "admin"):
+        changed = module(ADMIN, "administrator", "change-me-bmc-3")
+        with pytest.raises(Refused, match="new_password is the example value"):
             changed.change_password(ADMIN)
         assert changed.power_status(ADMIN) == "on"
 

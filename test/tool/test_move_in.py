@@ -28,7 +28,7 @@ def server(tmp_path):
         node = Node(
             suite,
             tmp_path / suite,
-            {"hadb": {"database": {"accounts": {"nova": {"password": "change-me-nova"}}}}},
+            {"hadb": {"database": {"accounts": {"nova": {"password": "test-only-nova"}}}}},
         )
         made.append(node)
         node.made(database("mariadb", 3306, **settings) | {"bind_address": address})
@@ -51,7 +51,8 @@ def test_nova_moves_in_and_never_asks_the_old_server_again(server, tmp_path):
 
     def controller(address, script):
         (tmp_path / "nova.conf").write_text(
-            "[DEFAULT]\ntransport_url = fake://\n" + connection.replace("10.20.0.50", address)
+            "[DEFAULT]\ntransport_url = fake://\n"
+            + connection.replace("10.20.0.50", address).replace("change-me-", "test-only-")
         )
         manage = f'nova-manage() {{ {NOVA}/nova-manage --config-file={tmp_path}/nova.conf "$@"; }}\n'
         done = subprocess.run(["bash", "-ec", manage + script], capture_output=True, text=True)

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
+
+from hadb_core.secret_values import shown
 
 KEPT, CHANGED, REFUSED = "kept", "changed", "refused"
 # Beside these in the answer of the node that has the volume mounted: its mount point.
 HAS_VOLUME = "mounted"
 AT_ONCE = "at once"
-_SECRET = re.compile(
-    r"(?:passw(?:or)?d|secret|community|hexadecimal_kg|sst_auth|filekey|totem\.key)$", re.IGNORECASE
-)
 
 
 class Item(NamedTuple):
@@ -29,11 +27,6 @@ class Item(NamedTuple):
             return f"{self.name}: {_said(self.old)} -> {_said(self.new)} ({self.note})"
         told = f"{self.name}: {self.old}" if self.old else self.name
         return f"{told}: {self.note}" if self.note else told
-
-
-def is_secret(name: str) -> bool:
-    """Return whether the value of a setting must not be shown."""
-    return bool(_SECRET.search(name))
 
 
 def kept(name: str, value: str = "") -> Item:
@@ -63,11 +56,6 @@ def joined(nodes: Mapping[str, Mapping[str, list[str]]]) -> dict[str, list[str]]
         fate: list(dict.fromkeys(line for found in nodes.values() for line in found[fate]))
         for fate in (REFUSED, CHANGED, KEPT)
     }
-
-
-def shown(name: str, value: str | None) -> str | None:
-    """Return a setting's value as it may be shown."""
-    return "(hidden)" if value and is_secret(name) and not value.startswith("FILE:") else value
 
 
 def _said(value: str | None) -> str:

@@ -7,7 +7,8 @@ import re
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator, Mapping
 
-from hadb_core.adoption.items import AT_ONCE, Item, changed, is_secret, kept, refused
+from hadb_core import secret_values
+from hadb_core.adoption.items import AT_ONCE, Item, changed, kept, refused
 from hadb_core.pacemaker import cib_adopt, cib_merge
 from hadb_core.pacemaker.cib_adopt import Predecessor
 from hadb_core.pacemaker.cib_facts import label, shown
@@ -167,7 +168,7 @@ def _parameter(element: ET.Element, key: str, value: str, theirs: list[ET.Elemen
     of_agent = _OF_THE_AGENT.get(role) or _OF_THE_AGENT.get(role.partition("-")[0], "")
     if key != "vg_access_mode" and given:
         return changed(name, value, given[0], _NEXT_START)
-    if is_secret(key) and role.startswith("fence"):
+    if secret_values.is_secret(key, value) and role.startswith("fence"):
         return changed(name, value, None, "at once; it moves to a file that only root can read")
     if re.fullmatch(of_agent, f"{key}={value}"):
         return changed(name, value, None, _NEXT_START)

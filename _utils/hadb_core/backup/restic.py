@@ -11,10 +11,10 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from hadb_core import files, restic_url
+from hadb_core import files, restic_url, secret_values
 from hadb_core.backup import room, timelines
 from hadb_core.backup.known_repository import Identity
-from hadb_core.errors import CommandFailed, HadbError, NotReady
+from hadb_core.errors import CommandFailed, HadbError, NotReady, Refused
 from hadb_core.process import Result, RunAll, run, without
 
 PATH = "/etc/hadb/offsite.json"
@@ -158,6 +158,11 @@ class Repository:
         """
         if fault := restic_url.fault(self.remote.repository):
             raise HadbError(fault)
+        if secret_values.is_example(self.remote.password):
+            raise Refused(
+                "hadb:backup:offsite:password is the example value, which is public, so no repository is made with it",
+                "write a secret of your own, then `salt-run hadb.deploy`",
+            )
         self.run("init")
         made = self.identity()
         if not made.id:

@@ -10,8 +10,11 @@ from typing import Any
 
 from hadb_core.database import db_paths, db_settings
 from hadb_core.plan import Plan, Step
+from hadb_core.secret_values import is_secret, shown
 
 HEADER = "# Managed by hadb. Settings come from the pillar, hadb:database:settings.\n"
+# A plugin's password or token may be among the settings.
+MODE = 0o640
 
 # Before each directory on the volume that ocf:hadb:server makes where it is missing.
 NEEDS = "# directory: "
@@ -175,24 +178,30 @@ def value_of(text: str) -> str:
     return value[1:-1] if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"" else value
 
 
-def plan(path: str, there: str | None, wanted: str) -> Plan:
-    """Return the step that writes ``wanted``, shown setting by setting; there are no secrets in the file."""
+def plan(path: str, there: str | None, wanted: str, user: str, is_private: bool) -> Plan:
+    """Return the step that writes ``wanted``, shown setting by setting without secrets.
+
+    user, is_private
+        The server's account, and whether only root and that account's group can read what is there.
+    """
+    args = {"path": path, "text": wanted, "user": user}
     if there == wanted:
-        return Plan()
+        private = f"mode {MODE:04o}, for the group of {user}"
+        return Plan(
+            () if is_private else (Step("write", f"file {path}", "other permissions", private, args),)
+        )
     old, new = parse(there or ""), parse(wanted)
     changed = [name for name in {**old, **new} if old.get(name) != new.get(name)]
+    before, after = ({name: shown(name, one[name]) for name in changed if name in one} for one in (old, new))
     return Plan(
-        (
-            Step(
-                "write",
-                f"file {path}",
-                {name: old[name] for name in changed if name in old} or None,
-                {name: new[name] for name in changed if name in new} or "comments or order",
-                {"path": path, "text": wanted},
-            ),
-        ),
+        (Step("write", f"file {path}", before or None, after or "comments or order", args),),
         (f"A running server takes {path} at its next start.",),
     )
+
+
+def secrets(text: str) -> list[str]:
+    """Return the values of an option file that must not be shown."""
+    return [value for name, value in parse(text).items() if is_secret(name, value)]
 
 
 def keys(flavour: str, settings: Mapping[str, Any]) -> dict[str, str]:

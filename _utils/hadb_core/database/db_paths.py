@@ -193,11 +193,6 @@ def remarks(settings: Mapping[str, str], mount_point: str) -> Iterator[str]:
                 f"{db_settings.WHERE}:{one.option}: hadb does not know what the server keeps in {one.path}; "
                 f"if a recovery needs it, write a path below {mount_point}"
             )
-    if not settings.get(_FILEKEY, "FILE:").startswith("FILE:"):
-        yield (
-            f"{db_settings.WHERE}:{_FILEKEY}: everybody can read this password in the option file; "
-            "put it into a file on both nodes, and write `FILE:/that/file`"
-        )
 
 
 def _plain(path: str) -> str:

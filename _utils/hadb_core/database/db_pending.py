@@ -6,6 +6,7 @@ import posixpath
 import re
 from collections.abc import Collection, Mapping
 
+from hadb_core import secret_values
 from hadb_core.database import db_config, db_sql
 
 _SIZE = re.compile(r"(\d+)([kmgtpe])")
@@ -41,6 +42,18 @@ def removed(text: str, in_force: Mapping[str, str], given: Collection[str]) -> d
         name: {"file": REMOVED, "in_force": in_force[name]}
         for name in given
         if name in in_force and name not in written and not name.startswith(others)
+    }
+
+
+def shown(waiting: Mapping[str, Mapping[str, str]]) -> dict[str, dict[str, str]]:
+    """Return what waits without its secrets, and without what the server masks with stars: that cannot be compared."""
+    return {
+        name: {
+            side: secret_values.HIDDEN if value != REMOVED and secret_values.is_secret(name, value) else value
+            for side, value in one.items()
+        }
+        for name, one in waiting.items()
+        if not re.fullmatch(r"\*+", one["in_force"] or "")
     }
 
 

@@ -10,6 +10,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from hadb_core import secret_values
+
 WHERE = "hadb:database:settings"
 
 # What a commit that was acknowledged depends on: value wanted, and what another one leads to.
@@ -19,6 +21,7 @@ DURABLE: Mapping[str, tuple[str, str]] = {
     "innodb_doublewrite": ("ON", "a node that is fenced while it writes a page would leave a torn one"),
     "innodb_flush_method": ("O_DIRECT", "buffered writes can be lost after an I/O error of one path"),
 }
+_GALERA = "Galera would not start without its peers, and with them it would replace the data"
 # Allowed if absent; these values only.
 ONLY: Mapping[str, tuple[frozenset[str], str]] = {
     "innodb_checksum_algorithm": (
@@ -40,6 +43,14 @@ ONLY: Mapping[str, tuple[frozenset[str], str]] = {
     "innodb": (frozenset({"1", "ON", "FORCE", ""}), "other engines lose rows when the node is fenced"),
     "skip_grant_tables": (frozenset({"0", "OFF"}), "everybody could log in without a password"),
     "skip_networking": (frozenset({"0", "OFF"}), "Nova connects by TCP"),
+    "wsrep_on": (frozenset({"0", "OFF", "FALSE"}), _GALERA),
+    "wsrep_provider": (frozenset({"none", ""}), _GALERA),
+}
+# Secrets that no option file can keep, and what to do instead. Any other one is written there, and shown nowhere.
+_SHOWN_TO_CLIENTS: Mapping[str, str] = {
+    "file_key_management_filekey": "Put it into a file on both nodes that only the server's group can read, "
+    "and write `file_key_management_filekey: FILE:/etc/mysql/keys/password`",
+    "report_password": "Remove this line",
 }
 # Written from keys of their own: pillar key under hadb:database.
 OWNED: Mapping[str, str] = {
@@ -127,6 +138,8 @@ def faults(key: str, value: Any) -> list[str]:
     name, said = canonical(key, value)
     if name in OWNED:
         return [f"{where}: this setting has a key of its own; set hadb:database:{OWNED[name]} instead"]
+    if name in _SHOWN_TO_CLIENTS and secret_values.is_secret(name, value):
+        return [f"{where}: the server shows this secret to each of its accounts. {_SHOWN_TO_CLIENTS[name]}"]
     if name in _NUMBERS and said and not said.isdecimal():
         return [f"{where}: {value!r} is not a whole number; write all its digits"]
     said = (said or "").upper()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from hadb_core import secret_values
 from hadb_core.database import db_config, db_paths, db_settings
 
 NAME = "hadb-trial"  # of the process
@@ -24,7 +25,7 @@ NEEDED: Mapping[str, int] = {
 _ENCRYPTION = re.compile(r"file_key_management\w*|(innodb_|aria_)?encrypt_\w+")
 # Where the server keeps things, how it listens, and what would speak to other machines.
 _LEFT_OUT = re.compile(
-    r"datadir|socket|pid_file|log_error|port|bind_address|init_file|wsrep_\w+|default_time_zone"
+    r"datadir|socket|pid_file|log_error|port|bind_address|init_file|wsrep_(on|provider)|default_time_zone"
 )
 _FOR_A_TRIAL = (
     "--skip-networking",
@@ -60,13 +61,17 @@ _OF_THE_TRIAL = re.compile(
     r"|innodb_(buffer_pool_(size\w*|chunk_size|instances|load_at_startup)|adaptive_hash_index_cells|log_(buffer_size|file_size)|redo_log_capacity|data_file_path|undo_tablespaces)"
     r"|innodb_\w+_(buffering|write_through|threads|cleaners|pages|mmap)|aria_pagecache_buffer_size|query_cache_(size|type)|\w+_auto_generate_\w+"
     r"|auto_generate_certs|(have_)?(open)?ssl(_\w+)?|\w*(file|dir|path|basename|index|priv)|log_bin|sql_log_bin|relay_log|gtid_\w+"
-    r"|server_uu?id|report_port|time_zone|event_scheduler|open_files_limit|basedir|mysqlx\w*"
+    r"|server_uu?id|report_port|time_zone|event_scheduler|open_files_limit|basedir|mysqlx\w*|wsrep_\w+"
 )
 # With a time, or before the log is open: "2026-12-19 18:30:46 0 [ERROR] mariadbd: ...", "/usr/sbin/mysqld: ...".
 _ERROR = re.compile(
     r"(?:.*\[ERROR\]\s+(?:\[MY-\d+\] \[\w+\] )?(?:Buffered error: )?(?:\S*(?:mariadbd|mysqld|hadb-trial): )?"
     r"|\S*(?:mariadbd|mysqld|hadb-trial): |(?=SSL error))(.*)"
 )
+# Warnings of a server that goes on with another value than the file's, or with none.
+_NO_SWITCH = re.compile(r"option '([\w-]+)': boolean value '.*' was(?:n't| not) recognized")
+_ADJUSTED = re.compile(r"option '([\w-]+)': (?:(?:un)?signed )?value \S+ adjusted to (-?\d+(?:\.\d+)?)")
+_REMOVED = re.compile(r"'([\w-]+)' was removed\. It does nothing now")
 # What follows from the first error, or from the trial itself.
 _CONSEQUENCES = ("Aborting", "Event Scheduler will not function", "Data Dictionary initialization failed")
 
@@ -124,7 +129,9 @@ def variables(dumped: str) -> dict[str, str]:
 
 def question(flavour: str, program: str, file: str) -> list[str]:
     """Return the command line that asks a server whether it understands an option file."""
-    asked = ["--validate-config"] if flavour == "mysql" else ["--help", "--verbose"]
+    asked = (
+        ["--validate-config", "--log-error-verbosity=2"] if flavour == "mysql" else ["--help", "--verbose"]
+    )
     return [program, f"--defaults-file={file}", *asked]
 
 
@@ -157,6 +164,30 @@ def mutters(output: str) -> bool:
     return bool(re.search(r"\[ERROR\].*(?:Unknown suffix|Error while setting value)", output))
 
 
+def overruled(output: str, settings: Mapping[str, str], keys: Mapping[str, str]) -> list[str]:
+    """Return a fault for each of the settings whose value a server has said that it ignores or replaces.
+
+    settings, keys
+        As for :func:`complaint` and :func:`sentence`.
+    """
+    found = {}
+    for line in output.splitlines():
+        said = _NO_SWITCH.search(line) or _ADJUSTED.search(line) or _REMOVED.search(line)
+        name = said[1].replace("-", "_") if said else ""
+        if not said or name not in settings or name not in keys:
+            continue
+        key, value = keys[name], secret_values.shown(name, settings[name])
+        if said.re is _NO_SWITCH:
+            found[key] = f"the server takes {value!r} for OFF; write `{key}: true` or `{key}: false`"
+        elif said.re is _ADJUSTED:
+            found[key] = f"the server takes {said[2]} instead of {value!r}; write `{key}: {said[2]}`"
+        elif not db_settings.is_loose(key):
+            found[key] = (
+                f"this version of the server ignores the setting; remove it, or rename it to `loose-{key}`"
+            )
+    return [f"{db_settings.WHERE}:{key}: {fault}" for key, fault in found.items()]
+
+
 def complaint(output: str, settings: Mapping[str, str]) -> tuple[str, str]:
     """Return a server's error and the setting that it is about, ``""`` for what is not known.
 
@@ -184,6 +215,9 @@ def sentence(name: str, why: str, value: str, keys: Mapping[str, str]) -> str:
     keys
         What :func:`hadb_core.database.db_config.keys` returns.
     """
+    if secret_values.is_secret(name, value):
+        # The server repeats the line, and may cut it short.
+        value, why = secret_values.HIDDEN, why.partition("=")[0]
     if name in db_settings.OWNED:
         return (
             f"hadb:database:{db_settings.OWNED[name]}: the server would not start: {why}. Write another path"

@@ -28,7 +28,7 @@ from hadb_core.database import (
 )
 from hadb_core.effects import db_client, places, server_paths
 from hadb_core.errors import CommandFailed, Refused, Unreadable
-from hadb_core.process import RunAll, run
+from hadb_core.process import RunAll, run, without
 
 MEMORY = "/proc/meminfo"
 # What the server has accepted since the boot: to ask it takes longer than any other state of a converged node.
@@ -49,7 +49,7 @@ def faults(
     start: bool = False,
     knows_zones: bool = True,
 ) -> list[str]:
-    """Return why a server would not start with an option file, as ``dbtrial.faults`` describes.
+    """Return why a server would not start with an option file, or not heed a new value; see ``dbtrial.faults``.
 
     keys
         The pillar's spelling of each setting.
@@ -75,14 +75,20 @@ def faults(
     if not start and files.read(_ACCEPTED) == mark:
         return _sentences(found, chosen, keys)
     with _trial(text, flavour, program, volume) as (directory, program, tried):
-        told = _complaints(tried, keys, lambda config: _ask(run_all, flavour, program, directory, config))
+        warnings: list[str] = []
+        told = _complaints(
+            tried, keys, lambda config: _ask(run_all, flavour, program, directory, config, warnings)
+        )
         if start and not told:
             told = _complaints(
                 tried, keys, lambda config: _start(run_all, flavour, program, directory, config)
             )
-    if not told:
+    # What the server has run with so far must not make a node unfit, nor stop the upgrade of its packages.
+    new = {name: value for name, value in chosen.items() if old.get(name) != value}
+    overruled = db_trial.overruled("\n".join(warnings), new, keys)
+    if not told and not overruled:
         files.replace(_ACCEPTED, mark)
-    return _sentences(found + told, chosen, keys)
+    return _sentences(found + told, chosen, keys) + overruled
 
 
 def too_large(chosen: dict[str, str], keys: dict[str, str]) -> list[str]:
@@ -160,9 +166,14 @@ def _complaints(config: str, keys: dict[str, str], said: Callable[[str], str]) -
     return found
 
 
-def _ask(run_all: RunAll, flavour: str, program: str, directory: str, config: str) -> str:
-    file = _file(directory, config)
-    return _said(run_all, db_trial.question(flavour, program, file), db_trial.SECONDS_TO_ANSWER)
+def _ask(
+    run_all: RunAll, flavour: str, program: str, directory: str, config: str, warnings: list[str]
+) -> str:
+    """Return why a server refuses an option file; what one says that accepts it is added to ``warnings``."""
+    argv = db_trial.question(flavour, program, _file(directory, config))
+    refusal, said = _said(run_all, argv, db_trial.SECONDS_TO_ANSWER, config)
+    warnings.append(said)
+    return refusal
 
 
 def _start(run_all: RunAll, flavour: str, program: str, directory: str, config: str, sql: str = "") -> str:
@@ -175,29 +186,33 @@ def _start(run_all: RunAll, flavour: str, program: str, directory: str, config: 
     init_file = pathlib.Path(directory, "init.sql")
     files.replace(init_file, f"{sql}SHUTDOWN;\n")
     argv = db_trial.start(flavour, program, file, str(init_file), config)
-    said = _said(run_all, argv, db_trial.SECONDS_TO_START + 30)
+    said, _ = _said(run_all, argv, db_trial.SECONDS_TO_START + 30, config)
     if flavour == "mysql" and sql and not said:
         # It has only made its instance.
-        return _said(run_all, [*argv[:-1], f"--init-file={init_file}"], db_trial.SECONDS_TO_START + 30)
+        return _said(
+            run_all, [*argv[:-1], f"--init-file={init_file}"], db_trial.SECONDS_TO_START + 30, config
+        )[0]
     return said
 
 
-def _said(run_all: RunAll, argv: list[str], seconds: int) -> str:
-    """Return what a server printed that did not start, ``""`` of one that did."""
+def _said(run_all: RunAll, argv: list[str], seconds: int, config: str) -> tuple[str, str]:
+    """Return what a server printed that did not start, and what one printed that did; one of them is ``""``."""
+    secrets = db_config.secrets(config)
     try:
-        done = run(run_all, argv, timeout=seconds)
+        done = run(run_all, argv, timeout=seconds, hide=secrets)
     except CommandFailed as error:
         output = f"{error.out}\n{error.err}"
         # Out of time, killed, no such program: nothing is known of the file.
         if not db_trial.complaint(output, {})[1]:
             raise
-        return output
-    return done.err if db_trial.mutters(done.err) else ""
+        return output, ""
+    said = without(done.err, secrets)
+    return (said, "") if db_trial.mutters(said) else ("", said)
 
 
 def _file(directory: str, config: str) -> str:
     file = pathlib.Path(directory, "my.cnf")
-    files.replace(file, config)
+    files.replace(file, config, mode=0o600)
     return str(file)
 
 

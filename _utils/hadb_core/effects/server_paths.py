@@ -34,6 +34,15 @@ def configured(config: str) -> dict[str, str]:
 _parsed = functools.lru_cache(maxsize=1)(db_config.of_server)
 
 
+def is_private(config: str, user: str) -> bool:
+    """Return whether an option file is root's, and only the group of the server's account can read it too."""
+    try:
+        found, group = Path(config).stat(), pwd.getpwnam(user).pw_gid
+    except (FileNotFoundError, KeyError):
+        return False
+    return (stat.S_IMODE(found.st_mode), found.st_uid, found.st_gid) == (db_config.MODE, 0, group)
+
+
 def is_made(datadir: Path) -> bool:
     """Return whether there is an instance: on the volume, or on the other node by what the cluster manages."""
     return places.has_instance(datadir) or f'"{datadir}"' in (files.read(CIB_FILE) or "")

@@ -14,7 +14,7 @@ from hadb_core.effects import cluster
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.monitor import reach
 from hadb_core.monitor.node import Node
-from hadb_core.pacemaker import cib_holds
+from hadb_core.pacemaker import cib_devices, cib_holds
 from hadb_core.pacemaker.cib_objections import parameters
 from hadb_core.process import directly, run
 from hadb_core.status import headline
@@ -75,9 +75,15 @@ def fault(node: Node, device: str, cib: ET.Element) -> str:
         return "; ".join(one.found for one in (*sbd.daemon(node), *sbd.lun(node)))
     # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
     options = {**parameters(primitive), "action": "monitor"}
+    stored = {
+        key: files.stripped(Path(cib_devices.STORE, device, key))
+        for key, value in options.items()
+        if value == cib_devices.STORED
+    }
+    options |= stored
     stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))
     try:
-        run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT)
+        run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT, hide=stored.values())
     except CommandFailed as error:
         return str(error)
     return ""

@@ -32,6 +32,7 @@ MAX_SKEW = 10.0
 SALT_FLOOR = {3006: (3006, 17), 3007: (3007, 9)}
 # The releases that hadb/parameters/os_family/Debian.yaml has the names of packages for.
 UBUNTU = ("22", "24", "26")
+_EXAMPLE = "is still the example value, which is public; write a secret of your own"
 
 
 def check(document: Document, facts: Facts) -> list[Finding]:
@@ -75,6 +76,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _settings,
         _paths,
         _repository,
+        _examples,
     )
     return found + [finding for one in checks for finding in one(document, usable)]
 
@@ -92,8 +94,8 @@ def open_questions(facts: Facts) -> list[str]:
 def warnings(document: Document, facts: Facts) -> list[str]:
     """Return what stops no run and should not stay, or is not known."""
     told = {node: system for node, system in _systems(facts) if not is_error(system)}
-    examples = sorted({key for system in told.values() for key in system.get("placeholders", ())})
-    found = [f"{key}: is still the example value, which is public; write a secret of your own" for key in examples]
+    examples = {key for system in told.values() for key in system.get("placeholders", ())}
+    found = [f"{key}: {_EXAMPLE}" for key in sorted(examples - _new_examples(document, facts))]
     found += db_paths.remarks(db_config.wanted(document), document["storage"]["filesystem"]["mount_point"])
     found += _misspelt_repository(document, told.values(), in_use=True)
     found += dict.fromkeys(one for system in told.values() for one in system.get("certificate_warnings", ()))
@@ -513,6 +515,21 @@ def _repository(document: Document, facts: Facts) -> Iterator[Finding]:
     if len(told) == len(document["nodes"]):
         for fault in _misspelt_repository(document, told, in_use=False):
             yield Finding("cluster", "pillar", "", fault, "")
+
+
+def _examples(document: Document, facts: Facts) -> Iterator[Finding]:
+    for key in sorted(_new_examples(document, facts)):
+        yield Finding("cluster", "pillar", "", f"{key}: {_EXAMPLE}", "")
+
+
+def _new_examples(document: Document, facts: Facts) -> set[str]:
+    """Return the keys of the examples' secrets that neither node has yet. One in use must not stop an upgrade or a repair."""
+    told = [set(system.get("new_placeholders", ())) for _, system in _systems(facts) if not is_error(system)]
+    if len(told) < len(document["nodes"]):
+        return set()
+    # Only the server knows which account is new, and only the repository whether it is: it may be the one to restore from.
+    judged_later = ("hadb:backup:offsite:password", *(() if _is_new(document, facts) else ("hadb:database:accounts:",)))
+    return {key for key in set.intersection(*told) if not key.startswith(judged_later)}
 
 
 def _misspelt_repository(document: Document, systems: Iterable[Mapping[str, Any]], *, in_use: bool) -> list[str]:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+import re
+from collections.abc import Mapping
 
-from hadb_core.pillar.schema import SCHEMA
-from hadb_core.pillar.schema_kinds import Schema
+from hadb_core import secret_values
 
 # Name in the archive -> command. `{hours}` is how far to look back.
 COMMANDS: Mapping[str, tuple[str, ...]] = {
@@ -39,17 +38,16 @@ FILES = (
     "/etc/os-release",
     "/proc/cmdline",
 )
+_PAIR = re.compile(r'<nvpair(?=[^>]* name="(?P<name>[^"]*)")[^>]* value="(?P<value>[^"]*)')
+_SETTING = re.compile(r"^(?P<name>[\w.-]+) *= *(?P<value>.*)", re.MULTILINE)
 
 
-def secrets(value: Any, schema: Schema = SCHEMA) -> Iterator[str]:
-    """Yield every secret of a document, as the schema knows them.
+def cleaned(text: str) -> str:
+    """Return a CIB or an option file without its secrets, also those that the pillar does not have."""
 
-    value
-        What stands under ``hadb`` in the pillar.
-    """
-    if schema.get("secret"):
-        yield str(value)
-    elif isinstance(value, Mapping):
-        known, others = schema.get("properties", {}), schema.get("additionalProperties") or {}
-        for key, item in value.items():
-            yield from secrets(item, known.get(key, others))
+    def hide(found: re.Match[str]) -> str:
+        if not secret_values.is_secret(found["name"], found["value"]):
+            return found[0]
+        return found[0][: found.start("value") - found.start()] + secret_values.HIDDEN
+
+    return _SETTING.sub(hide, _PAIR.sub(hide, text))

@@ -11,13 +11,13 @@ import copy
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator, Mapping
 
+from hadb_core import secret_values
 from hadb_core.pacemaker.cib_values import canonical, milliseconds
 
 Facts = dict[str, str]
 
 # Meta attributes with which an operator holds a resource (or asks for it to run).
 HOLDS = frozenset(("target-role", "is-managed", "maintenance"))
-_SECRETS = ("passw", "secret", "hexadecimal_kg")
 _KINDS = {"instance_attributes": "param", "meta_attributes": "meta"}
 
 
@@ -67,7 +67,7 @@ def same(fact: str, one: str, other: str) -> bool:
 
 def shown(fact: str, value: str | None) -> str | None:
     """Return a value as it may be reported: secrets that somebody put into the CIB stay hidden."""
-    return "(hidden)" if value and _secret(fact) else value
+    return "(hidden)" if value and _secret(fact, value) else value
 
 
 def shown_all(values: Mapping[str, str]) -> Facts:
@@ -80,12 +80,13 @@ def secrets(root: ET.Element) -> set[str]:
     return {
         item.get("value", "")
         for item in root.iterfind("configuration//nvpair")
-        if _secret(item.get("name", "")) and item.get("value")
+        if _secret(item.get("name", ""), item.get("value", "")) and item.get("value")
     }
 
 
-def _secret(name: str) -> bool:
-    return any(word in name.lower() for word in _SECRETS)
+def _secret(name: str, value: str) -> bool:
+    # Any agent may be here, so a name that only resembles that of a secret counts too.
+    return "passw" in name.lower() or "secret" in name.lower() or secret_values.is_secret(name, value)
 
 
 def _plain_rule(rule: ET.Element) -> str:
@@ -165,7 +166,7 @@ def _opaque(element: ET.Element) -> tuple[str, str]:
     name = element.get("id") or element.get("id-ref") or ""
     shown_as = copy.deepcopy(element)
     for item in shown_as.iter("nvpair"):
-        if _secret(item.get("name", "")):
+        if _secret(item.get("name", ""), item.get("value", "")):
             item.set("value", "(hidden)")
     return f"{element.tag} {name}", ET.tostring(shown_as, encoding="unicode").strip()
 

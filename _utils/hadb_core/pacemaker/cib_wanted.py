@@ -128,7 +128,7 @@ def faults(document: Document) -> list[str]:
         before anything is touched.
     """
     policy = document["pacemaker"]
-    found = []
+    found = cib_devices.open_secrets(document)
     for name, value in policy.get("properties", {}).items():
         fault = property_fault(name, text(value)) or _unsafe(old_property_name(name), text(value), document)
         if fault:

@@ -5,18 +5,18 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
-from collections.abc import Iterator, Mapping, MutableMapping
+from collections.abc import Container, Iterator, Mapping, MutableMapping
 from typing import Any
 
+from hadb_core import secret_values
 from hadb_core.errors import Invalid, Refused
-from hadb_core.pillar import derived, readers, secret_faults
+from hadb_core.pillar import derived, readers, secret_faults, server_settings
 from hadb_core.pillar.plain import plain
 from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_kinds import Schema
 from hadb_core.pillar.taken import taken
 from hadb_core.pillar.wording import holds_secret
-
-HIDDEN = "(hidden)"
+from hadb_core.secret_values import HIDDEN
 
 
 def merge(*layers: Mapping[str, Any]) -> dict[str, Any]:
@@ -120,25 +120,68 @@ def redacted(value: Any, schema: Schema = SCHEMA) -> Any:
 
     What the schema does not know may be a secret with a misspelt key, or one that stands a step too high.
     """
-    kind = {"object": Mapping, "array": list}.get(str(schema.get("type")))
-    if schema.get("secret") or (kind and not isinstance(value, kind) and holds_secret(schema)):
+    if _is_secret(value, schema):
         return HIDDEN
     if isinstance(value, Mapping):
-        known, others = schema.get("properties", {}), schema.get("additionalProperties") or {}
-        stray = {"secret": True} if not others and holds_secret(schema) else others
-        return {key: redacted(item, known.get(key, stray)) for key, item in value.items()}
+        return {
+            HIDDEN if secret_faults.is_fragment(key, item, schema) else key: redacted(
+                item, _part(key, item, schema)
+            )
+            for key, item in value.items()
+        }
     if isinstance(value, list):
         return [redacted(item, schema.get("items", {})) for item in value]
     return value
 
 
-def placeholders(value: Any, schema: Schema = SCHEMA, path: str = "hadb") -> list[str]:
-    """Return the keys of the secrets that are still as the examples have them."""
-    if schema.get("secret"):
-        return [path] if secret_faults.is_example(str(value)) else []
+def secrets(value: Any, schema: Schema = SCHEMA, path: str = "hadb") -> Iterator[tuple[str, str]]:
+    """Yield the key and the text of each value that :func:`redacted` hides."""
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from secrets(item, _part(key, item, schema), f"{path}:{key}")
+    elif value is not None and _is_secret(value, schema):
+        yield path, str(readers.secret(value, schema))
+
+
+def placeholders(value: Any, in_use: Container[str] = ()) -> list[str]:
+    """Return the keys of the secrets that are still as the examples have them, without those that are ``in_use``."""
+    return [key for key, text in secrets(value) if secret_faults.is_example(text) and text not in in_use]
+
+
+def _is_secret(value: Any, schema: Schema) -> bool:
+    kind = {"object": Mapping, "array": list}.get(str(schema.get("type")))
+    is_too_high = kind and not isinstance(value, kind) and (holds_secret(schema) or schema.get("open"))
+    return bool(schema.get("secret") or is_too_high or secret_values.has_secret(value))
+
+
+def _part(key: Any, value: Any, schema: Schema) -> Schema:
+    """Return the schema of what stands under a key."""
     known, others = schema.get("properties", {}), schema.get("additionalProperties") or {}
-    items = value.items() if isinstance(value, Mapping) else ()
-    return [one for key, item in items for one in placeholders(item, known.get(key, others), f"{path}:{key}")]
+    if key in known:
+        return dict(known[key])
+    is_stray = not others and holds_secret(schema)
+    return {"secret": True} if is_stray or secret_faults.is_in_the_open(key, value, schema) else others
+
+
+def revealed(settings: Mapping[str, Any], pillar: Mapping[str, Any]) -> dict[str, Any]:
+    """Return ``hadb:database:settings`` of a redacted document with their secrets, for the option file alone.
+
+    pillar
+        As for :func:`secret`.
+    """
+    if HIDDEN not in settings.values():
+        return dict(settings)
+    given = server_settings.taken(pillar.get("hadb", {}).get("database", {}).get("settings") or {})
+    hidden = [key for key, value in settings.items() if value == HIDDEN]
+    if lacking := [key for key in hidden if key not in given]:
+        raise Invalid([f"hadb:database:settings:{key} is not set in the pillar" for key in lacking])
+    return {**settings, **{key: given[key] for key in hidden}}
+
+
+def with_secret_settings(document: Mapping[str, Any], pillar: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a redacted document whose server settings are :func:`revealed`."""
+    database = document["database"]
+    return {**document, "database": {**database, "settings": revealed(database["settings"], pillar)}}
 
 
 def secret(pillar: Mapping[str, Any], key: str) -> str:

@@ -17,6 +17,7 @@ from hadb_core.pillar.document import layers, not_for_one_run, redacted
 from hadb_core.pillar.key_faults import missing
 from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_nodes import NODE
+from hadb_core.pillar.secret_faults import NOT_ITS_HASH
 from hadb_core.pillar.validate import walk
 from hadb_core.pillar.wording import fault, line, shown
 from hadb_core.storage import reservation, sbd
@@ -86,6 +87,9 @@ def _first(found: Iterable[str]) -> list[str]:
     """Return as many faults as a human reads, each cause once: what has another name or place is not missing as well."""
     listed = list(islice(found, _MOST + 1))
     there = {match[1] for one in listed if (match := _MOVED.search(one))}
+    there |= {
+        f"{one.partition(': ')[0].rpartition(':')[0]}:password" for one in listed if NOT_ITS_HASH in one
+    }
     there |= {f"{match[1]}:{match[2]}" for one in listed if (match := _RENAMED.match(one))}
     kept = [one for one in listed if ": is missing" not in one or one.partition(": ")[0] not in there]
     return [*kept[:_MOST], "hadb: has more errors; correct these first"] if len(listed) > _MOST else kept

@@ -9,6 +9,7 @@ from typing import Any
 
 from hadb_core.pillar.schema import SCHEMA
 from hadb_core.pillar.schema_kinds import NAME, Schema
+from hadb_core.pillar.secret_faults import NOT_ITS_HASH
 from hadb_core.pillar.wording import cleaned, example, fault, line, written
 
 # Other words for the same, from crm, Salt's network states, MySQL and the pillars of other formulas.
@@ -40,6 +41,8 @@ def unknown_key(key: Any, schema: Schema, path: str) -> str:
     meant = [name for name in known if name == plain or plain in _SYNONYMS.get(name, ())]
     meant = meant or difflib.get_close_matches(plain, known, 1)
     where = f"{path}:{key}"
+    if "password" in known and re.search("hash|crypt|authentication_string|identified", plain):
+        return fault(where, f"unknown key; {NOT_ITS_HASH}", "password: '...'")
     if meant:
         return f"{where}: unknown key; rename it to `{meant[0]}`"
     elsewhere = [place for place in _places(plain) if place != f"{path}:{plain}"]

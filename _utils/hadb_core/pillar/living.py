@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
+from hadb_core import secret_values
 from hadb_core.corosync import corosync_conf, corosync_wanted, quorum
 from hadb_core.errors import Refused
 from hadb_core.pacemaker.cib_values import milliseconds
@@ -28,7 +29,6 @@ _AROUND = re.compile(
 )
 # Fence agents that speak IPMI to a BMC: hadb's own takes their place.
 _IPMI = re.compile(r"fence_(ipmilan|ipmilanplus|idrac|ilo[345]|imm|hadb)|external/ipmi")
-_SECRET = re.compile(r"pass|secret|community")
 # What hadb's defaults are, by which this file leaves out what need not be said.
 _PORT, _CIPHER = 5405, "17"
 # Corosync 3.1's own.
@@ -181,10 +181,11 @@ def _device(item: Resource, node: str) -> dict[str, Any]:
     params = {key: value for key, value in item.params.items() if not key.startswith("pcmk_")}
     aliases = dict(re.findall(r"([\w.-]+)[:=]([^\s;,]+)", item.params.get("pcmk_host_map", "")))
     plug = {"plug": aliases[node]} if node in aliases else {}
+    secret = [key for key, value in params.items() if secret_values.is_secret(key, value)]
     return {
         "agent": item.agent,
-        "options": {key: value for key, value in params.items() if not _SECRET.search(key)} | plug,
-        "secrets": {key.removesuffix("_script"): _TODO for key in params if _SECRET.search(key)},
+        "options": {key: value for key, value in params.items() if key not in secret} | plug,
+        "secrets": {key.removesuffix("_script"): _TODO for key in secret},
     }
 
 

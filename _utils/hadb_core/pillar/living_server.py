@@ -96,7 +96,8 @@ def _settings(
     return {
         key: value
         for key, value in usable
-        if not db_settings.faults(key, value) and not validate.faults({key: value}, schema)
+        # A secret is left to a human, even one that has to be written in another way.
+        if value == TODO or not (db_settings.faults(key, value) or validate.faults({key: value}, schema))
     }
 
 

@@ -4,7 +4,8 @@ It is plain JSON Schema (the subset that :mod:`hadb_core.pillar.validate` unders
 properties, additionalProperties, required, pattern, enum, minimum, maximum, minItems,
 maxItems, minProperties, maxProperties, items), so editors can use it and ``docs/pillar.md``
 is made from it. ``secret`` marks values that must never be shown. ``meaning`` says in words
-what a pattern wants.
+what a pattern wants. ``open`` marks a mapping whose names are another program's, so that one may
+name a secret. A secret outside its place is refused, unless the value has ``takes_secret``.
 """
 
 from __future__ import annotations
@@ -130,6 +131,7 @@ COROSYNC = record(
             "names": r"^[a-z]+(\.[a-z_]+\[[\w.-]+\])?\.[a-z0-9_]+$",
             "called": "a path such as totem.netmtu",
             "reads": "paths",
+            "open": True,
             "example": {"totem.netmtu": 1400},
             "additionalProperties": {
                 "type": ["string", "integer"],
@@ -406,6 +408,7 @@ PACEMAKER = record(
             "names": r"^[a-z][a-z0-9-]{1,63}$",
             "called": "letters, digits and -",
             "reads": "properties",
+            "open": True,
             "example": {"maintenance-mode": False},
             "additionalProperties": {
                 "type": ["string", "integer", "boolean"],

@@ -27,6 +27,7 @@ _VALUE: Schema = {
     "pattern": r"^(?!.* #)[ !#$%&(-\[\]-_a-~]*$",
     "meaning": "a value on one line without quotes, backslashes and comments",
     "example": 1,
+    "takes_secret": True,
 }
 
 _ACCOUNT_NAME = text("An account's name, without a host.", r"^[^\n@]{1,128}$", "a name without @", "heat")
@@ -81,12 +82,10 @@ def _charset(description: str, example: str) -> Schema:
 
 
 def _pem(description: str, example: str) -> Schema:
-    return text(
-        description,
-        r"^(/[^\n]+|[\s\S]*-----BEGIN [\s\S]+)$",
-        "PEM text, or the path of a file on the nodes",
-        example,
-    )
+    pattern = r"^(/[^\n]+|[\s\S]*-----BEGIN [\s\S]+)$"
+    made = text(description, pattern, "PEM text, or the path of a file on the nodes", example)
+    # Authorities hand out the certificate and its key in one text.
+    return made | {"takes_secret": True}
 
 
 TLS = record(
@@ -143,10 +142,11 @@ DATABASE = record(
         ),
         "settings": {
             "type": "object",
-            "description": "[mysqld] settings of the file that hadb owns.",
+            "description": "[mysqld] settings of the file that hadb owns. A plugin's password or token among them is treated as a secret.",
             "names": r"^[a-z][a-z0-9_-]{1,63}$",
             "called": "letters, digits, _ and -",
             "reads": "settings",
+            "open": True,
             "example": {"innodb_buffer_pool_size": "8G"},
             "additionalProperties": {
                 **_VALUE,
@@ -202,7 +202,12 @@ OFFSITE = record(
             "sftp:USER@HOST:/PATH, s3:https://HOST/BUCKET or swift:CONTAINER:/PATH, with credentials under environment",
             "sftp:backup@vault.example.org:/srv/restic",
         ),
-        "password": _credential("It encrypts the repository; without it nothing can be restored from there."),
+        "password": _credential("It encrypts the repository; without it nothing can be restored from there.")
+        | {
+            # restic drops blanks around its password, and a byte order mark.
+            "pattern": r"^[^\x00-\x1f\s\ufeff“„‘«]([^\x00-\x1f]{0,8190}[^\x00-\x1f\s])?$",
+            "meaning": "one line of at most 8192 characters without blanks around it",
+        },
         "environment": {
             "type": "object",
             "description": "restic's variables for S3 or Swift, such as AWS_ACCESS_KEY_ID or OS_AUTH_URL.",

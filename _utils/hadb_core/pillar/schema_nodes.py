@@ -17,7 +17,8 @@ DEVICE = record(
         ),
         "options": {
             "type": "object",
-            "description": "The agent's parameters, as `fence_apc_snmp -o metadata` lists them.",
+            "description": "The agent's parameters, as `fence_apc_snmp -o metadata` lists them; none that is secret.",
+            "open": True,
             **_PARAMETER,
             "example": {"ip": "10.20.0.210", "plug": 3},
             "additionalProperties": {
@@ -30,7 +31,7 @@ DEVICE = record(
         },
         "secrets": {
             "type": "object",
-            "description": "The agent's secret parameters, such as passwords.",
+            "description": "The agent's secret parameters, such as `password` or `community`.",
             **_PARAMETER,
             "example": {"password": "..."},
             "additionalProperties": secret("Value.", 128, 1),

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from hadb_core import secret_values
 from hadb_core.pillar import readers, server_settings, spellings
 from hadb_core.pillar.schema_kinds import Schema
 
@@ -17,6 +18,9 @@ _NOTHING: Schema = {}
 def taken(value: Any, schema: Schema) -> Any:
     """Return ``value``, plain values of a pillar, in the schema's spelling."""
     kind = schema.get("type")
+    # A reader might leave of it what no longer looks like a secret.
+    if secret_values.has_secret(value) and not schema.get("secret"):
+        return value
     if kind == "object":
         return _mapping(value, schema)
     if kind == "array":

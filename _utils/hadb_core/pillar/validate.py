@@ -7,10 +7,11 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from hadb_core import secret_values
 from hadb_core.pillar import secret_faults
 from hadb_core.pillar.key_faults import missing, unknown_key, unusable_name
 from hadb_core.pillar.schema_kinds import NAME, Schema
-from hadb_core.pillar.wording import example, fault, line, nearest, shown
+from hadb_core.pillar.wording import SECRET, example, fault, line, nearest, shown
 
 _TYPES = {
     "object": dict,
@@ -53,6 +54,12 @@ def walk(value: Any, schema: Schema, path: str) -> Iterator[str]:
     """Yield the faults one after the other, for who does not want them all."""
     if schema.get("secret"):
         yield from _secret(value, schema, path)
+    elif (
+        secret_values.has_secret(value)
+        and not schema.get("takes_secret")
+        and _is_type(value, schema.get("type", "object"))
+    ):
+        yield secret_faults.misplaced(path, value, schema)
     elif not _is_type(value, schema.get("type", "object")):
         yield _wrong_kind(value, schema, path)
     elif isinstance(value, dict):
@@ -73,12 +80,17 @@ def _object(value: dict[Any, Any], schema: Schema, path: str) -> Iterator[str]:
         where = f"{path}:'{key}'" if str(key).isdecimal() else f"{path}:{key}"
         if key in known:
             yield from walk(item, known[key], where)
+        elif secret_faults.is_fragment(key, item, schema):
+            yield secret_faults.fragment(path)
         elif isinstance(others, dict):
             if not isinstance(key, str) or not re.fullmatch(schema.get("names", NAME), key):
                 yield unusable_name(key, value, schema, path)
                 if not str(key).isprintable():
                     continue  # no line with this key could be written
-            yield from walk(item, others, where)
+            if secret_faults.is_in_the_open(key, item, schema):
+                yield from _in_the_open(item, others, where)
+            else:
+                yield from walk(item, others, where)
         else:
             yield unknown_key(key, schema, path)
     for key in schema.get("required", ()):
@@ -89,14 +101,24 @@ def _object(value: dict[Any, Any], schema: Schema, path: str) -> Iterator[str]:
         yield missing(schema["either"][0], schema, path)
 
 
+def _in_the_open(value: Any, schema: Schema, path: str) -> Iterator[str]:
+    """Yield what is wrong with a secret among another program's settings."""
+    if schema.get("takes_secret"):
+        yield from _secret(value, schema, path)
+    else:
+        yield secret_faults.misplaced(path, value, {})
+
+
 def _secret(value: Any, schema: Schema, path: str) -> Iterator[str]:
-    if (
-        isinstance(value, str)
-        and re.fullmatch(schema["pattern"], value)
-        and not secret_faults.is_reference(value)
+    key = path.rpartition(":")[2]
+    if path.startswith("hadb:database:accounts:") and secret_faults.is_hash(value):
+        yield fault(path, f"is a password's hash, but {secret_faults.NOT_ITS_HASH}", line(path, SECRET))
+    elif (
+        not isinstance(value, str)
+        or not re.fullmatch(schema["pattern"], value)
+        or secret_faults.is_reference(value)
     ):
-        return
-    yield f"{path}: {secret_faults.cause(value, path.rpartition(':')[2], schema['meaning'])}"
+        yield f"{path}: {secret_faults.cause(value, key, schema['meaning'])}"
 
 
 def _scalar(value: Any, schema: Schema, path: str) -> Iterator[str]:
@@ -158,7 +180,7 @@ def _instead(value: Any, schema: Schema) -> Any:
         if pattern.fullmatch(text):
             return text
     if schema.get("type") == "array" and isinstance(value, dict) and not faults(list(value.values()), schema):
-        return list(value.values())
+        return example(schema) if any(map(secret_values.names_secret, value)) else list(value.values())
     return nearest(value, schema, pattern if "reads" not in schema else None)
 
 

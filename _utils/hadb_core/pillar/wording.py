@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from hadb_core import restic_url
+from hadb_core import secret_values
 from hadb_core.pillar.schema_kinds import Schema
 
 # Stands for a secret in a proposed line.
@@ -31,11 +31,11 @@ def shown(value: Any, schema: Schema) -> str:
         return "nothing"
     if isinstance(value, dict | list):
         return "a mapping" if isinstance(value, dict) else "a list"
-    if holds_secret(schema):
+    if holds_secret(schema) or secret_values.has_secret(value):
         return "one value (not shown)"
     if isinstance(value, bool):
         return str(value).lower()
-    text = restic_url.shown(repr(value)) if not isinstance(value, bytes) else "a !!binary value"
+    text = repr(value) if not isinstance(value, bytes) else "a !!binary value"
     return text if len(text) <= _LONGEST_SHOWN else f"{text[:_LONGEST_SHOWN]}..."
 
 

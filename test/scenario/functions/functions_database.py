@@ -96,7 +96,7 @@ NODE = (
          {"text": "[mysqld]\nuser = mysql\ndatadir = /dbmnt/mysql\nno_such = 1\n", "settings": {"no-such": 1}},
          lambda a, k: len(a) == 1 and a[0].startswith("hadb:database:settings:no-such: ")),
     Call("dbnode.write", PASSIVE, {"path": f"{SCRATCH}/my.cnf", "text": "[mysqld]\n"}, lambda a, k: a is None,
-         shows="[ $(stat -c %a $SCRATCH/my.cnf) = 644 ] && grep -qFx '[mysqld]' $SCRATCH/my.cnf"),
+         shows="[ $(stat -c %a $SCRATCH/my.cnf) = 640 ] && grep -qFx '[mysqld]' $SCRATCH/my.cnf"),
     Call("dbnode.group_add", PASSIVE, {"name": "hadbtest", "gid": 3999}, lambda a, k: a is None,
          shows="getent group hadbtest | grep -q :3999:"),
     Call("dbnode.user_add", PASSIVE, {"name": "hadbtest", "uid": 3999, "gid": 3999, "home": "/nonexistent"},

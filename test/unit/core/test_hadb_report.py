@@ -14,6 +14,7 @@ import hadb_salt
 from documents import document
 from documents import load as pillar
 from hadb_core.orch import support_case
+from hadb_core.pillar.document import secrets
 from support import load
 
 SITE = pillar("pillar.example")["hadb"]
@@ -43,13 +44,21 @@ def node(tmp_path: Path) -> Any:
 
 
 def test_every_secret_of_the_pillar_is_found() -> None:
-    assert set(support_case.secrets(SITE)) == {
+    assert {text for _, text in secrets(SITE)} == {
         "change-me-bmc-1",
         "change-me-bmc-2",
         "change-me-nova",
         "change-me-placement",
         "change-me-glance",
     }
+
+
+def test_secrets_that_the_pillar_does_not_have_are_left_out_of_the_cib_and_the_option_file() -> None:
+    cib = '<nvpair id="a" name="community" value="a&amp;b"/><nvpair value="c" name="passwd"/>'
+    cib += '<nvpair name="ip" value="d"/>'
+    assert support_case.cleaned(cib) == cib.replace("a&amp;b", "(hidden)").replace('"c"', '"(hidden)"')
+    options = "[mysqld]\ns3_secret_key = abc\nold_passwords = 2\n"
+    assert support_case.cleaned(options) == options.replace("abc", "(hidden)")
 
 
 def test_both_nodes_are_in_one_archive_without_a_secret(

@@ -506,6 +506,33 @@ def test_the_secrets_of_the_example_are_warned_of():
     assert placeholders(load("test/lab/pillar.sls")["hadb"]) == []
 
 
+def _with_examples(facts, **in_use):
+    """Let each node report pillar.example with a repository, and which of its secrets it has been given before."""
+    site = load("pillar.example")["hadb"] | {"backup": {"offsite": {"password": "change-me-restic"}}}
+    for node, known in facts.items():
+        known["system"] |= {
+            "placeholders": placeholders(site),
+            "new_placeholders": placeholders(site, in_use.get(node, ())),
+        }
+    return [one.found.partition(": ")[0] for one in check(document(), facts)]
+
+
+def test_a_new_cluster_is_not_built_with_the_examples_secrets_but_may_restore_from_such_a_repository():
+    facts = blank()
+    assert len(_with_examples(facts)) == 5
+    assert [line.partition(": ")[0] for line in warnings(document(), facts)] == [
+        "hadb:backup:offsite:password"
+    ]
+
+
+def test_a_cluster_keeps_the_examples_secrets_that_one_of_its_nodes_has_and_gets_no_other():
+    facts = blank()
+    facts["db1"]["system"]["paths"] = [document()["database"]["datadir"]]
+    assert _with_examples(facts, db1={"change-me-bmc-1", "change-me-bmc-2"}) == []
+    assert len(warnings(document(), facts)) == 6
+    assert _with_examples(facts, db1={"change-me-bmc-1"}) == ["hadb:nodes:db2:bmc:password"]
+
+
 def test_a_misspelt_repository_is_refused_unless_a_node_uses_it():
     site, facts = document(), blank()
     site["backup"] = {**site["backup"], "offsite": {"repository": "sftp:me@vault:2222/srv"}}

@@ -155,15 +155,17 @@ innodb_flush_method = O_DIRECT
 
 def test_a_change_is_shown_setting_by_setting() -> None:
     wanted = db_config.render(SERVER)
-    plan = db_config.plan("/etc/hadb/my.cnf", wanted.replace("port = 3306", "port = 3307"), wanted)
+    plan = db_config.plan(
+        "/etc/hadb/my.cnf", wanted.replace("port = 3306", "port = 3307"), wanted, "mysql", True
+    )
     (step,) = plan.steps
     assert (step.old, step.new) == ({"mysqld:port": "3307"}, {"mysqld:port": "3306"})
     assert "next start" in plan.remarks[0]
-    assert not db_config.plan("/etc/hadb/my.cnf", wanted, wanted)
+    assert not db_config.plan("/etc/hadb/my.cnf", wanted, wanted, "mysql", True)
 
 
 def test_a_missing_file_is_shown_whole() -> None:
-    (step,) = db_config.plan("/etc/hadb/my.cnf", None, db_config.render(SERVER)).steps
+    (step,) = db_config.plan("/etc/hadb/my.cnf", None, db_config.render(SERVER), "mysql", True).steps
     assert step.old is None
     assert step.new["mysqld:datadir"] == "/dbmnt/mysql"
 
@@ -332,14 +334,14 @@ def test_a_file_is_read_by_group_and_name() -> None:
 def test_a_change_of_the_file_is_shown_setting_by_setting() -> None:
     remark = ("A running server takes /c at its next start.",)
     old, new = "[mysqld]\na = 1\nb = 1\nsame = 1\n", "[mysqld]\nc = 1\na = 2\nsame = 1\n"
-    args = {"path": "/c", "text": new}
-    assert db_config.plan("/c", old, new) == Plan((
+    args = {"path": "/c", "text": new, "user": "mysql"}
+    assert db_config.plan("/c", old, new, "mysql", True) == Plan((
         Step("write", "file /c", {"mysqld:a": "1", "mysqld:b": "1"}, {"mysqld:a": "2", "mysqld:c": "1"}, args),
     ), remark)  # fmt: skip
-    assert db_config.plan("/c", None, new) == Plan((
+    assert db_config.plan("/c", None, new, "mysql", True) == Plan((
         Step("write", "file /c", None, {"mysqld:c": "1", "mysqld:a": "2", "mysqld:same": "1"}, args),
     ), remark)  # fmt: skip
-    assert db_config.plan("/c", f"# x\n{new}", new) == Plan(
+    assert db_config.plan("/c", f"# x\n{new}", new, "mysql", True) == Plan(
         (Step("write", "file /c", None, "comments or order", args),), remark
     )
-    assert db_config.plan("/c", new, new) == Plan()
+    assert db_config.plan("/c", new, new, "mysql", True) == Plan()

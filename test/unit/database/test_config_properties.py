@@ -57,5 +57,5 @@ def test_a_binary_log_that_is_not_to_be_skipped_is_not_spoken_of(name, value):
 @given(st.integers(0, 300), st.text())
 def test_whatever_is_left_of_the_file_one_write_makes_it_right(cut, junk):
     wanted = rendered({})
-    (step,) = db_config.plan("/my.cnf", wanted[:cut] + junk, wanted).steps
-    assert not db_config.plan("/my.cnf", step.args["text"], wanted).steps
+    (step,) = db_config.plan("/my.cnf", wanted[:cut] + junk, wanted, "mysql", True).steps
+    assert not db_config.plan("/my.cnf", step.args["text"], wanted, "mysql", True).steps

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import pwd
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -116,13 +118,14 @@ def test_an_override_of_a_unit_by_a_file_is_not_a_mask(
     assert module.units(["mariadb.service"])["mariadb.service"]["masked"] is False
 
 
-def test_a_file_is_replaced_whole_and_readable(tmp_path: Path) -> None:
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_a_file_is_replaced_whole_and_readable_by_the_server_alone(tmp_path: Path) -> None:
     module = load("_modules/dbnode.py")
     path = tmp_path / "hadb/my.cnf"
     for text in ("[mysqld]\n", "[mysqld]\nport = 3306\n"):
-        module.write(str(path), text)
+        module.write(str(path), text, "nobody")
         assert module.read(str(path)) == text
-    assert path.stat().st_mode & 0o777 == 0o644
+    assert (path.stat().st_mode & 0o777, path.stat().st_gid) == (0o640, pwd.getpwnam("nobody").pw_gid)
     assert sorted(one.name for one in path.parent.iterdir()) == ["my.cnf", "my.cnf.before-hadb"]
     assert module.read(str(tmp_path / "missing")) is None
 
@@ -278,10 +281,12 @@ class Files:
     def state(self, test: bool) -> dict[str, Any]:
         salt = {
             "dbnode.read": self.files.get,
-            "dbnode.write": lambda path, text: self.files.update({path: text}),
+            "dbnode.write": lambda path, text, user: self.files.update({path: text}),
             "dbtrial.faults": self.judge,
         }
-        return _state("configured", test, salt, **CONFIGURED)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr("hadb_core.effects.server_paths.is_private", lambda *_: True)
+            return _state("configured", test, salt, **CONFIGURED)
 
 
 def test_an_option_file_is_written_once_and_says_when_it_counts() -> None:

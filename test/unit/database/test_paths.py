@@ -43,15 +43,9 @@ def test_keys_are_compared_and_neither_certificates_nor_passwords():
     assert [one.path for one in db_paths.shared_files(DATADIR | settings, "/dbmnt")] == ["/k"]
 
 
-def test_an_unknown_option_and_a_password_in_the_option_file_are_remarked():
-    said = list(
-        db_paths.remarks(DATADIR | {"engine_dir": "/data", "file_key_management_filekey": "sesame"}, "/dbmnt")
-    )
-    assert (
-        "does not know what the server keeps in /data" in said[0]
-        and "FILE:" in said[1]
-        and "sesame" not in str(said)
-    )
+def test_an_unknown_option_is_remarked():
+    (said,) = db_paths.remarks(DATADIR | {"engine_dir": "/data"}, "/dbmnt")
+    assert "does not know what the server keeps in /data" in said
 
 
 def test_a_trial_reads_what_the_server_reads_and_writes_nowhere_else():

@@ -113,4 +113,9 @@ def test_a_setting_is_left_out_with_what_hangs_on_it() -> None:
 
 def test_a_server_is_asked_in_the_way_of_its_flavour() -> None:
     assert db_trial.question("mariadb", "/m", "/f") == ["/m", "--defaults-file=/f", "--help", "--verbose"]
-    assert db_trial.question("mysql", "/m", "/f") == ["/m", "--defaults-file=/f", "--validate-config"]
+    assert db_trial.question("mysql", "/m", "/f") == [
+        "/m",
+        "--defaults-file=/f",
+        "--validate-config",
+        "--log-error-verbosity=2",
+    ]

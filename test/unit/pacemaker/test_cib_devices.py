@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import xml.etree.ElementTree as ET
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -77,6 +78,29 @@ def test_a_secret_stays_in_its_file_and_no_device_runs_on_its_target() -> None:
     assert ("fence-db2-strip", "db2") in banned
 
 
+def test_pacemakers_files_of_secrets_are_private_and_only_hadbs_own_are_removed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(cib_devices, "SECRETS", str(tmp_path))
+    store, nodes = (
+        tmp_path / "store",
+        {"nodes": {"db2": {"fencing": {"strip": {"secrets": {"community": "canary"}}}}}},
+    )
+    (store / "fence-db2-theirs").mkdir(parents=True)
+    (store / "fence-db2-theirs/community").touch()
+    (tmp_path / "db2-strip-community").touch()
+
+    def state(wanted: dict[str, Any], test: bool = False) -> Any:
+        module = load("_states/pacemaker.py", pillar={"hadb": nodes}, opts={"test": test})
+        return module.secrets_present(str(store), wanted)
+
+    assert state(nodes, test=True)["changes"] == state(nodes)["changes"] != {}
+    assert [file.stat().st_mode & 0o777 for file in store.glob("fence-db2-strip/*")] == [0o600, 0o600]
+    assert state(nodes)["changes"] == {}
+    assert len(state({"nodes": {}})["changes"]) == 2
+    assert list(store.glob("*/*")) == [store / "fence-db2-theirs/community"]
+
+
 def test_two_nodes_that_have_lost_each_other_do_not_switch_each_other_off() -> None:
     for node in ("db1", "db2"):
         bmc, strip = (facts(primitive(wanted(site("strip")), f"fence-{node}{end}")) for end in ("", "-strip"))
@@ -105,18 +129,20 @@ def test_two_nodes_that_have_lost_each_other_do_not_switch_each_other_off() -> N
             STRIP | {"options": {"pluf": 3}},
             snapshot(["fence_apc_snmp has no parameter pluf: rename `P:options:pluf` to `plug`"]),
         ),
+        (STRIP | {"secrets": {"community": "(hidden)"}}, []),
         (
-            STRIP | {"secrets": {"community": "private"}},
-            snapshot(
-                [
-                    "fence_apc_snmp takes community from the cluster's configuration only, which is no place for a secret: use another way to log in, or move `P:secrets:community` to `options`, where everybody on the nodes can read it"
-                ]
-            ),
+            STRIP | {"options": {"community": "(hidden)"}},
+            ["P:options:community: has a secret: `salt-run hadb.check` says where it belongs"],
         ),
     ],
 )
 def test_parameters_are_held_against_the_agents_own(device: dict[str, Any], said: list[str]) -> None:
     assert [f"{one.found}: {one.remedy}" for one in cib_devices.faults("P", device, KNOWN)] == said
+
+
+def test_a_password_that_the_agent_cannot_read_from_a_file_is_refused() -> None:
+    (fault,) = cib_devices.faults("P", STRIP, set(KNOWN) - {"password_script"})
+    assert "has no parameter password_script" in fault.found and "options" not in fault.remedy
 
 
 @pytest.mark.parametrize(
