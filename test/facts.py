@@ -41,6 +41,7 @@ def system(node: str, **other: Any) -> dict[str, Any]:
         "os": ["Debian", "13"],
         "has_own_packages": False,
         "placeholders": [],
+        "new_placeholders": [],
         "uses_repository": False,
         "paths": [],
         "digests": {},
