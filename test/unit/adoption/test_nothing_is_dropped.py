@@ -19,6 +19,7 @@ from hadb_core.pacemaker import cib_adopt, cib_merge, cib_plan, cib_wanted
 from hadb_core.pacemaker.cib_facts import shown_all
 from hadb_core.pillar import access, document_faults, living
 from hadb_core.pillar.document import layers
+from hadb_core.secret_values import names_secret
 
 LAYERS = [load(f"hadb/parameters/{name}.yaml") for name in ("defaults", "os_family/Debian")]
 CIB = cib_merge.parse((ROOT / "test/unit/pacemaker/fixtures/cib-by-hand-3.0.0.xml").read_text())
@@ -115,7 +116,7 @@ def test_any_value_of_the_cib_that_is_changed_is_shown(place):
     for key in list(CIB.find("configuration").iter())[place].attrib.keys() - {"id"}:
         cib = copy.deepcopy(CIB)
         element = list(cib.find("configuration").iter())[place]
-        if not items.is_secret(element.get("name", "")) and element.get("name") not in ("ip", "cidr_netmask"):
+        if not names_secret(element.get("name", "")) and element.get("name") not in ("ip", "cidr_netmask"):
             element.set(key, MARK)
             assert_shown(MARK, cib=cib)
 
