@@ -18,7 +18,8 @@ def wanted(database: Mapping[str, Any], pillar: Mapping[str, Any]) -> db_content
         ``__pillar__`` itself.
     """
     target = db_content.wanted(database["presets"], database["databases"], database["accounts"])
-    accounts, faults = [], []
+    accounts = []
+    faults: list[str] = []
     for account in target.accounts:
         passwords = {}
         for key in ("password", "old_password"):
