@@ -53,6 +53,7 @@ nav:
       - VIPs: docs/howto/addresses.md
       - Extend the volume: docs/howto/grow.md
       - BMC password: docs/howto/bmc-password.md
+      - BMC certificate: docs/howto/bmc-key.md
       - Corosync: docs/howto/corosync.md
   - Maintain:
       - Rolling upgrade: docs/howto/maintenance.md

@@ -24,7 +24,7 @@ import salt.utils.path
 
 from hadb_core import arguments
 from hadb_core.checks import table
-from hadb_core.effects import redfish
+from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import CommandFailed, HadbError, Invalid, NotProven, Refused
 from hadb_core.fencing import ipmi_access, ipmi_answers, ipmi_passwords
 from hadb_core.fencing.ipmi_refusal import BUSY, PASSWORD, PRIVILEGE, SILENT, LoginFailed, cause
@@ -79,8 +79,8 @@ def login(
 
     ``{"power": "on", "cause": "", "reason": "", "remedy": ""}``. Without a login ``power`` is None, ``reason`` and
     ``remedy`` are sentences, and ``cause`` is one of ``password``, ``account``, ``cipher``, ``privilege``, ``busy``
-    and ``silent``; over Redfish also ``system``, ``forbidden`` and ``error``. ``privilege`` includes a BMC that lets
-    the account in, but says that it would not cut the power.
+    and ``silent``; over Redfish also ``system``, ``forbidden``, ``key`` and ``error``. ``privilege`` includes a BMC
+    that lets the account in, but says that it would not cut the power.
 
     address
         The BMC's address.
@@ -390,7 +390,7 @@ def _account(address: str) -> dict[str, str]:
         if node.get("bmc", {}).get("address") == address:
             over_redfish = ipmi_access.speaks_redfish(settings["fencing"])
             return {
-                **({"system": node["bmc"]["system"]} if over_redfish else {}),
+                **({"system": node["bmc"]["system"], "trust": known_bmcs.trust(name, node["bmc"])} if over_redfish else {}),
                 "node": name,
                 "address": address,
                 "username": node["bmc"]["username"],

@@ -1,4 +1,4 @@
-"""Passwords that are being replaced."""
+"""Passwords and keys that are being replaced."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 import hadb_interrupts
 import hadb_salt
 from hadb_core.errors import Refused
-from hadb_core.fencing import ipmi_passwords
+from hadb_core.fencing import bmc_keys, ipmi_passwords
 from hadb_pair import Pair, say
 
 __virtualname__ = "hadb"
@@ -19,10 +19,15 @@ def __virtual__() -> str:
 
 @hadb_salt.told(lambda: __context__)
 def rotate(
-    cluster: str | None = None, apply: bool = False, key: bool = False, test: bool = False
+    cluster: str | None = None,
+    apply: bool = False,
+    key: bool = False,
+    test: bool = False,
+    bmc: str | None = None,
+    fingerprint: str | None = None,
 ) -> dict[str, Any]:
     """
-    List the password changes in progress, set new BMC passwords, or replace the Corosync key.
+    List the password changes in progress, set new BMC passwords, replace the Corosync key, or accept a BMC's new key.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
@@ -32,7 +37,11 @@ def rotate(
     key
         Only replace the Corosync key, on both nodes. Nothing stops, and no link is lost.
     test
-        Dry run, even with ``apply`` or ``key``.
+        Dry run, even with ``apply``, ``key`` or ``fingerprint``.
+    bmc
+        A node: only show the key that hadb knows of its Redfish BMC, and the one that the BMC has now. That node may be dead.
+    fingerprint
+        With ``bmc``: accept the new key, if it is this one and the BMC passes the checks of login and identity.
 
     A database account accepts both passwords while the pillar has its ``old_password``.
 
@@ -43,7 +52,17 @@ def rotate(
         salt-run hadb.rotate
         salt-run hadb.rotate apply=True
         salt-run hadb.rotate key=True
+        salt-run hadb.rotate bmc=db2
     """
+    if bmc and (apply or key):
+        raise Refused(
+            "bmc goes with neither apply nor key", f"{bmc_keys.command(bmc)} shows how to accept its key"
+        )
+    if bmc:
+        # Fencing may be waiting for this, so it waits for no other run and for no cluster.
+        return _accept(Pair(__opts__, cluster, bmc, alone=False, asks=False), bmc, fingerprint, test)
+    if fingerprint:
+        raise Refused("a fingerprint needs the node whose BMC it is", "add bmc=NODE")
     pair = Pair(__opts__, cluster)
     if key:
         return _rekey(pair, test)
@@ -61,6 +80,20 @@ def rotate(
     if not bmcs and not accounts:
         return {"result": "the pillar replaces no password"}
     return {"bmcs": bmcs, "accounts": accounts}
+
+
+def _accept(pair: Pair, name: str, fingerprint: str | None, test: bool) -> dict[str, Any]:
+    """Show or accept the key of a node's BMC. Only its peer is asked, which is the one that fences by it."""
+    node = pair.known(name)
+    fencer, is_dry = pair.other(node), test or not fingerprint
+    pair.do("saltutil.refresh_pillar", wait=True, through=fencer)
+    keys = pair.do("ipmitool.accept_key", node, fingerprint, test=is_dry, through=fencer)
+    if keys["old"] == keys["new"]:
+        return {**keys, "result": f"{fencer} knows this key already"}
+    if is_dry:
+        accept = pair.command("rotate", f"bmc={node}", f"fingerprint={keys['new']}")
+        return {**keys, "result": f"nothing was changed; if the new key is the BMC's, run {accept}"}
+    return {**keys, "result": f"{fencer} fences {node} with the new key from now on"}
 
 
 def _rekey(pair: Pair, test: bool) -> dict[str, Any]:

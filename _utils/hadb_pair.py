@@ -62,6 +62,8 @@ class Pair:
         Nobody else configures the cluster until the runner ends; a backup does not mind.
     moves
         The database is about to move, so the first job also makes the checks for that, on both nodes at once.
+    asks
+        False where Pacemaker need not run. Then only the pillar is known, and :meth:`do` needs its ``through``.
     """
 
     def __init__(
@@ -71,6 +73,7 @@ class Pair:
         node: str | None = None,
         alone: bool = True,
         moves: bool = False,
+        asks: bool = True,
     ) -> None:
         self._opts = opts
         self._open(cluster)
@@ -80,6 +83,8 @@ class Pair:
             raise HadbError("\n".join(self._master["hadb.faults"]()))
         if alone:
             turn.take(turn.path(self._opts["cachedir"], self._minions.values()), within=0)
+        if not asks:
+            return
         self._facts = {node: known for node, known in self._asked(moves).items() if self._is_member(known)}
         if not self._facts:
             raise HadbError("no node reports the cluster's status: `salt-run hadb.status` says why")

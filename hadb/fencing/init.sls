@@ -7,6 +7,9 @@ include:
   - hadb.fencing.agent
   - hadb.fencing.wrapper
   - hadb.fencing.passwords
+{% if hadb.fencing.get("protocol") == "redfish" %}
+  - hadb.fencing.keys
+{% endif %}
   - hadb.fencing.power_key
 {% if hadb.fencing.sbd is defined %}
   - hadb.fencing.sbd

@@ -20,10 +20,16 @@
 {{ check("modules are on both nodes", "hadb.modules_synced", nodes=nodes) }}
 {{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "sbd", "configuration"]) }}
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}
+{% if hadb.fencing.get("protocol") == "redfish" %}
+{{ check("no node has lost the key of a BMC", "ipmitool.keys_shared", nodes=nodes) }}
+{% endif %}
 {# Here and below: also after a step that changed nothing. It may have waited for what a killed run left under way on the nodes,
     and what was asked before it is out of date then. #}
 {{ check("preflight of fencing has passed", "hadb.preflight_passed", topics=["bmc", "cipher_zero"]) }}
 {{ step("nodes are prepared", both, "hadb") }}
+{% if hadb.fencing.get("protocol") == "redfish" %}
+{{ check("both nodes know the keys of the BMCs", "ipmitool.keys_shared", always=True, nodes=nodes) }}
+{% endif %}
 {{ check("Corosync key is the same on both nodes", "corosync.authkey_agreed", always=True, nodes=nodes, bootstrap=hadb.bootstrap_node) }}
 {{ check("LUNs are the same on both nodes and free", "hadb.preflight_passed", topics=["luns"]) }}
 {{ step("volume and database exist", both, "hadb.cluster") }}

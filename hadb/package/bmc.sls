@@ -3,7 +3,7 @@
 {% call on_a_node() %}
 {% from "hadb/map.jinja" import hadb with context %}
 {% set others = hadb.nodes.values() | selectattr("fencing", "defined") | list %}
-{% set over_redfish = hadb.fencing.agent == "fence_redfish" or hadb.fencing.get("protocol") == "redfish" %}
+{% set over_redfish = hadb.fencing.get("protocol") == "redfish" %}
 {% set wanted = hadb.packages.base + (hadb.packages.fencing if others else []) %}
 {% if over_redfish %}
 {% set wanted = wanted + hadb.packages.fencing_curl %}

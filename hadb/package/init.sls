@@ -6,8 +6,7 @@
     + hadb.packages["database_" ~ hadb.database.flavour] %}
 {% if hadb.fencing.reservations %}{% set wanted = wanted + hadb.packages.reservations %}{% endif %}
 {% if hadb.fencing.sbd is defined %}{% set wanted = wanted + hadb.packages.sbd %}{% endif %}
-{% if hadb.fencing.agent == "fence_redfish" %}{% set wanted = wanted + hadb.packages.fencing_redfish %}{% endif %}
-{% if hadb.fencing.agent == "fence_redfish" or hadb.fencing.get("protocol") == "redfish" %}{% set wanted = wanted + hadb.packages.fencing_curl %}{% endif %}
+{% if hadb.fencing.get("protocol") == "redfish" %}{% set wanted = wanted + hadb.packages.fencing_curl %}{% endif %}
 {# It would bring ifupdown to a node that has none. #}
 {% if hadb.heartbeat.mode == "bond" and hadb.heartbeat.manage and salt["cmd.has_exec"]("ifup") %}{% set wanted = wanted + hadb.packages.bond %}{% endif %}
 {% if hadb.storage.filesystem.type == "xfs" %}{% set wanted = wanted + hadb.packages.xfs %}{% endif %}

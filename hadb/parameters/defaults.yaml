@@ -69,7 +69,7 @@ backup:                       # of the database, every night; none without `dire
   at: '02:30'
   keep: 7                     # backups at least, and as many days unless `keep_days` is set
 fencing:
-  agent: fence_hadb           # or fence_ipmilan, fence_redfish; docs/decisions/0061
+  agent: fence_hadb           # or fence_ipmilan; docs/decisions/0061
   protocol: ipmi              # or redfish; what fence_hadb speaks
   action: reboot              # reboot: the fenced node comes back by itself; off: it stays off
   cipher: 17

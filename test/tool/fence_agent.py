@@ -94,6 +94,7 @@ class Agent:
             "HADB_BMC_DIRECTORY": str(self.home / "passwords"),
             "HADB_LIB": str(ROOT / "hadb/files/agents"),
             "HADB_REDFISH": str(self.home / "redfish"),
+            "HADB_KNOWN_BMCS": str(self.home / "known"),
             "HADB_CODE": str(self.home),
             "HADB_FENCED": str(self.home / "memory"),
         }

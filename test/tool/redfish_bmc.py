@@ -70,6 +70,11 @@ class Scripted(ThreadingHTTPServer):
         self.requests: list[str] = []
         self.seconds_per_answer = 0
 
+    def show(self, pem: Path) -> None:
+        """Have the key and the certificate in a file from now on."""
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.load_cert_chain(pem)
+
     def get_request(self) -> tuple[socket.socket, Any]:
         connection, client = super().get_request()
         return self.tls.wrap_socket(connection, server_side=True), client
@@ -115,7 +120,7 @@ def scripted(address: str, scratch: Path, username: str, password: str) -> Itera
     make = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=bmc"]
     subprocess.run([*make, "-keyout", pem, "-out", pem], check=True, capture_output=True)
     with Scripted(address, f"{username}:{password}") as bmc:
-        bmc.tls.load_cert_chain(pem)
+        bmc.show(pem)
         threading.Thread(target=bmc.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield bmc

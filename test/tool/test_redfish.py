@@ -1,4 +1,4 @@
-"""fence_redfish as hadb configures it, and hadb's own questions, at an emulated BMC with two machines."""
+"""fence_hadb over Redfish, and hadb's own questions, at an emulated BMC with two machines."""
 
 from __future__ import annotations
 
@@ -7,20 +7,19 @@ import os
 import shutil
 import socket
 import ssl
+import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import chroots
 import pytest
 from bmc_simulator import Simulator
-from cib_chroot import run_all
 from fence_agent import Agent, result
 from redfish_bmc import MACHINE, OTHER, UUID, Scripted, emulator, running, scripted
 
 from documents import document
-from hadb_core.effects import redfish
+from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import NotStarted
 from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, PASSWORD, PRIVILEGE, SILENT, SYSTEM
 from hadb_core.pacemaker import cib_fencing
@@ -37,19 +36,21 @@ def _client(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.Monkey
     installed = Path(shutil.copy(ROOT / "hadb/files/redfish", tmp_path_factory.mktemp("client")))
     installed.chmod(0o755)
     monkeypatch.setattr(redfish, "CLIENT", str(installed))
+    monkeypatch.setattr(known_bmcs, "DIRECTORY", installed.with_name("known"))
 
 
 @pytest.fixture
 def bmc(tmp_path: Path) -> Iterator[dict[str, str]]:
     """What logs in to the machine that is meant."""
     with emulator(ADDRESS, tmp_path, USER, SECRET) as system:
-        yield {"node": "db1", "address": ADDRESS, "username": USER, "password": SECRET, "system": system}
+        login = {"address": ADDRESS, "username": USER, "password": SECRET}
+        yield {**login, "node": "db1", "system": system, "trust": redfish.key("db1", ADDRESS, "")}
 
 
 def site(bmc: dict[str, str]) -> dict[str, Any]:
     """Return the settings of a site whose BMCs speak Redfish."""
     found = document()
-    found["fencing"] = {**found["fencing"], "agent": "fence_redfish"}
+    found["fencing"] = {**found["fencing"], "protocol": "redfish"}
     found["nodes"]["db1"]["bmc"] = {key: bmc[key] for key in ("address", "username", "system")}
     return found
 
@@ -63,27 +64,27 @@ def ipmitool(login: dict[str, str]) -> Any:
     )
 
 
-def fence(settings: dict[str, Any], action: str, scratch: Path) -> dict[str, Any]:
+def fence(settings: dict[str, Any], action: str, scratch: Path) -> tuple[int, str]:
     """Run the agent as Pacemaker does, with the parameters of the device in the CIB."""
     device = cib_fencing.devices(settings, "db1")[0]
-    options = {pair.get("name"): pair.get("value") for pair in device.iterfind("instance_attributes/nvpair")}
-    (scratch / ADDRESS).write_text(f"{SECRET}\n")
-    options["password_script"] = str(options["password_script"]).replace("/etc/hadb/bmc", str(scratch))
-    given = "".join(f"{key}={value}\n" for key, value in options.items() if not str(key).startswith("pcmk_"))
-    return run_all(chroots.chroot("bookworm"))(
-        ["fence_redfish"], stdin=f"action={action}\n{given}", timeout=120
-    )
+    options = {
+        pair.attrib["name"]: pair.attrib["value"] for pair in device.iterfind("instance_attributes/nvpair")
+    }
+    del options["ipmitool_path"]
+    agent = Agent(Simulator(ADDRESS, Path(tempfile.mkdtemp(dir=scratch))))
+    agent.program("sleep", "#!/bin/sh\nexec /bin/sleep 0.3\n")
+    (agent.home / "passwords" / ADDRESS).write_text(f"{SECRET}\n")
+    return result(agent.run(action, **options))
 
 
 def test_the_agent_switches_the_machine_that_the_pillar_names_and_no_other(
     bmc: dict[str, str], tmp_path: Path
 ) -> None:
     settings, other = site(bmc), {**bmc, "system": f"/redfish/v1/Systems/{OTHER}"}
-    assert fence(settings, "monitor", tmp_path)["retcode"] == 0
+    assert fence(settings, "monitor", tmp_path) == (0, "")
     done = fence(settings, "off", tmp_path)
-    assert (done["retcode"], redfish.power(bmc), redfish.power(other)) == (0, "off", "on"), done["stderr"]
-    assert "nknown option" not in done["stderr"] and SECRET not in done["stderr"] + done["stdout"]
-    assert fence(settings, "status", tmp_path)["retcode"] == 2  # fence agents: 2 is off
+    assert (done, redfish.power(bmc), redfish.power(other)) == ((0, ""), "off", "on")
+    assert fence(settings, "status", tmp_path) == (2, "")  # fence agents: 2 is off
 
 
 def test_a_login_that_fails_names_what_is_wrong(bmc: dict[str, str]) -> None:
@@ -107,10 +108,13 @@ def test_the_labs_bmc_turns_the_power_switch_that_it_was_given(tmp_path: Path) -
     login = {"address": ADDRESS, "username": USER, "password": SECRET}
     (tmp_path / "lan.conf").write_text(json.dumps({**login, "machines": [UUID], "switch": [str(switch)]}))
     with running([redfish_bmc.__file__, str(tmp_path / "lan.conf")], ADDRESS, tmp_path):
-        account = {**login, "node": "db1", "system": f"/redfish/v1/Systems/{UUID}"}
+        account = {**login, "node": "db1", "system": f"/redfish/v1/Systems/{UUID}", "trust": ""}
         assert redfish.power(account) == "on"
-        assert fence(site(account), "off", tmp_path)["retcode"] == 0
+        assert fence(site(account), "off", tmp_path) == (0, "")
         assert redfish.power(account) == "off" and state.read_text() == "power:0\n"
+        account["trust"] = redfish.key("db1", ADDRESS, "")
+    with running([redfish_bmc.__file__, str(tmp_path / "lan.conf")], ADDRESS, tmp_path):
+        assert redfish.power(account) == "off", "it has the same key after a restart"
 
 
 def test_fence_hadb_switches_over_redfish_and_ends_at_off(bmc: dict[str, str], tmp_path: Path) -> None:

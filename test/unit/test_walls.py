@@ -10,7 +10,7 @@ DOORS = {
     "storage": set(),
     "database": set(),
     "effects": {"storage", "database", "fencing", "pacemaker", "past"},
-    "checks": {"storage", "database", "corosync", "pacemaker", "pillar", "effects", "port"},
+    "checks": {"storage", "database", "corosync", "fencing", "pacemaker", "pillar", "effects", "port"},
     "backup": {"database", "effects", "checks"},
     "heartbeat": set(),
     "corosync": set(),

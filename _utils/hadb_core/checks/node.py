@@ -57,6 +57,8 @@ class Node:
         SBD's LUN and watchdog, if any; the ``timeouts.Timers`` that the pillar decides.
     agents
         ``hadb`` or ``stock``.
+    redfish
+        Where the peer has a Redfish BMC: its ``address``, and whether it ``is_only_level`` of fencing.
     running_server
         Returns ``version``, and after a login ``zone`` and ``offset``, of the cluster's server; nothing if unknown.
     """
@@ -78,6 +80,7 @@ class Node:
     sbd: dict[str, Any] = field(default_factory=dict)
     timers: dict[str, int] = field(default_factory=dict)
     agents: str = "hadb"
+    redfish: dict[str, Any] = field(default_factory=dict)
     name: str = field(default_factory=socket.gethostname)
     run_all: RunAll = field(default_factory=lambda: directly)
     running_server: Callable[[], Mapping[str, Any]] = field(default_factory=lambda: dict)

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from hadb_core.checks import (
     activation,
+    bmc,
     data,
     heartbeat,
     holders,
@@ -83,6 +84,7 @@ CHECKS = (
     Check("node-outdated", ERROR, PASSIVE, By.STATUS),
     Check("heartbeat-silent", ERROR, PASSIVE, By.STATUS),
     Check("fence-device", ERROR, BOTH, By.STATUS),
+    Check("bmc-key", ERROR, BOTH, 10, bmc.recognised),
     Check("not-ready", ERROR, PASSIVE, By.STATUS),
     # The node could not run the database.
     Check("files-removed", ERROR, ACTIVE, 30, data.needed_files),
@@ -125,6 +127,8 @@ CHECKS = (
     Check("filesystem-errors", WARNING, ACTIVE, 30, storage.filesystem),
     # The next fault would hurt more.
     Check("quorum-device", WARNING, ACTIVE, 5, heartbeat.quorum_device),
+    Check("bmc-key-bypassed", WARNING, BOTH, 10, bmc.recognised),
+    Check("bmc-unpinned", WARNING, BOTH, 10, bmc.recognised),
     Check("sbd-stopped", WARNING, BOTH, 10, sbd.daemon),
     Check("sbd-lun", WARNING, BOTH, 60, sbd.lun),
     Check("watchdog-unsafe", WARNING, BOTH, 300, sbd.safety),

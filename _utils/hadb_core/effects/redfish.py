@@ -1,24 +1,29 @@
 """Ask a BMC over Redfish, through the fence agent's own client (``hadb/files/redfish``).
 
-An ``account`` is as for a login over IPMI, with ``system``, the machine's path in the BMC.
+An ``account`` is as for a login over IPMI, with ``system``, the machine's path in the BMC, and ``trust``, by what
+the BMC is recognised (:func:`hadb_core.effects.known_bmcs.trust`).
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 import shutil
+import tempfile
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import Any
 
+from hadb_core.effects import known_bmcs
 from hadb_core.errors import CommandFailed, NotStarted
-from hadb_core.fencing import redfish_rights
-from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, PASSWORD, SILENT, SYSTEM, LoginFailed
-from hadb_core.process import directly, run
+from hadb_core.fencing import bmc_keys, redfish_rights
+from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, KEY, PASSWORD, SILENT, SYSTEM, LoginFailed
+from hadb_core.process import RunAll, directly, run
 
 CLIENT = "/usr/lib/hadb/redfish"
 # By the client's exit code.
-_CAUSES = {3: SILENT, 4: PASSWORD, 5: FORBIDDEN, 6: SYSTEM, 7: SILENT}
+_CAUSES = {3: SILENT, 4: PASSWORD, 5: FORBIDDEN, 6: SYSTEM, 7: SILENT, 8: KEY}
 # A slow BMC with sixteen accounts would take minutes to show them all.
 _SEARCH_SECONDS = 60
 
@@ -37,6 +42,16 @@ def power(account: Mapping[str, str]) -> str:
         if error.cause not in (SILENT, ERROR):
             raise
     return _ask(account, "power", account["system"], "--patient")
+
+
+def key(node: str, address: str, trust: str, run_all: RunAll = directly) -> str:
+    """Return the fingerprint of a BMC's key, without a login. Raises ``LoginFailed`` where ``trust`` does not cover it."""
+    no_login = {"username": "-", "password": "", "cipher": "", "privlvl": "", "system": "/"}
+    account = {**no_login, "node": node, "address": address, "trust": trust}
+    shown = _ask(account, "key", "/", run_all=run_all)
+    if bmc_keys.is_key(trust) and shown not in trust.split(";"):
+        raise LoginFailed(CommandFailed([CLIENT], 8), {**account, "shown": shown}, KEY)
+    return shown
 
 
 def guid(account: Mapping[str, str]) -> str:
@@ -73,13 +88,31 @@ def _get(account: Mapping[str, str], path: str) -> dict[str, Any]:
     return found if isinstance(found, dict) else {}
 
 
-def _ask(account: Mapping[str, str], verb: str, path: str, *options: str) -> str:
+def _ask(account: Mapping[str, str], verb: str, path: str, *options: str, run_all: RunAll = directly) -> str:
     argv = [CLIENT, *options, account["address"], account["username"], verb, path]
     if not is_installed():
         raise NotStarted(argv, "it or curl is not installed; apply hadb.package.bmc on this node")
     try:
-        # Not Salt's cmd.run_all, which turns a backslash and an n in a password into a new line.
-        return run(directly, argv, stdin=f"{account['password']}\n").out
+        with _known(account) as directory:
+            return run(
+                run_all, argv, stdin=f"{account['password']}\n", env={"HADB_KNOWN_BMCS": directory}
+            ).out
     except CommandFailed as error:
-        said = (error.out or error.err).strip()
-        raise LoginFailed(error, account, _CAUSES.get(error.code, ERROR), said) from None
+        cause, said = _CAUSES.get(error.code, ERROR), (error.out or error.err).strip()
+        if cause == KEY and bmc_keys.is_key(account["trust"]):
+            account, said = {**account, "shown": key(account["node"], account["address"], "")}, ""
+        raise LoginFailed(error, account, cause, said) from None
+
+
+@contextlib.contextmanager
+def _known(account: Mapping[str, str]) -> Iterator[str]:
+    """Give a directory in which the client finds the account's ``trust``."""
+    known = bmc_keys.Known(account["address"], account["trust"])
+    # The usual case writes nothing, so that the monitor's check works on a full disk.
+    if known_bmcs.read().get(account["node"]) == known:
+        yield str(known_bmcs.DIRECTORY)
+        return
+    with tempfile.TemporaryDirectory(prefix="hadb-bmc-") as directory:
+        if known.trust:
+            known_bmcs.write(Path(directory), account["node"], known)
+        yield directory

@@ -102,4 +102,4 @@ def _local(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, An
 
 def speaks_redfish(fencing: Mapping[str, Any]) -> bool:
     """Return whether ``hadb:fencing`` has the BMCs asked over Redfish."""
-    return fencing.get("agent") == "fence_redfish" or fencing.get("protocol") == "redfish"
+    return fencing.get("protocol") == "redfish"

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 
 from hadb_core.errors import CommandFailed, HadbError
+from hadb_core.fencing import bmc_keys
 
 PASSWORD, ACCOUNT, CIPHER, PRIVILEGE, BUSY, SILENT = (
     "password",
@@ -21,6 +22,8 @@ FORBIDDEN = "forbidden"
 """Over Redfish: the BMC does not let the account read the machine, as when its password must be changed."""
 ERROR = "error"
 """Over Redfish: the BMC answers with any other error, or without the power state."""
+KEY = "key"
+"""Over Redfish: whoever answers has not the known key, or no certificate of the site's CA."""
 
 # ipmitool -v: src/plugins/lanplus/lanplus.c, with the status codes of IPMI 2.0, table 13-15. The first match counts.
 _SAID = (
@@ -80,10 +83,15 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
     why
         What :func:`cause` returned.
     account
-        ``node``, ``username``, ``cipher`` and ``privlvl`` of the login.
+        ``node``, ``username``, ``cipher`` and ``privlvl`` of the login; for :data:`KEY` also ``trust``, and the key ``shown``.
     """
+    if why == KEY:
+        if bmc_keys.is_key(account["trust"]):
+            return bmc_keys.other_key(account["node"], account["trust"], account["shown"])
+        return bmc_keys.not_certified(account["node"], account["address"])
     path = f"hadb:nodes:{account['node']}:bmc"
     suite = account["cipher"]
+    pinned = f" --pinnedpubkey '{account['trust']}'" if bmc_keys.is_key(account.get("trust", "")) else ""
     return {
         PASSWORD: (
             "the BMC has a different password",
@@ -108,7 +116,7 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
         ),
         SYSTEM: (
             f"the BMC has no machine at {account.get('system')}",
-            f"correct `{path}:system`: `curl -kL -u {account['username']} https://{account.get('address')}/redfish/v1/Systems` names it",
+            f"correct `{path}:system`: `curl -kL{pinned} -u {account['username']} https://{account.get('address')}/redfish/v1/Systems` names it",
         ),
         FORBIDDEN: (
             f"the BMC denies the account '{account['username']}' access",

@@ -16,7 +16,7 @@ _HARMLESS = {
         *("adoption", "answering", "collect", "collected", "facts", "half_installed"),
         *("living", "look", "said", "surroundings", "version"),
     },
-    "ipmitool": {"passwords"},
+    "ipmitool": {"known_keys", "passwords"},
     "pacemaker": {"adoption", "headline", "settled", "takeover"},
     "pkg": {"list_upgrades"},
     "qdevice": {"status"},

@@ -41,7 +41,7 @@ def _bmc(document: Mapping[str, Any], node: str) -> ET.Element:
     params = {
         "ip": bmc["address"],
         "username": bmc["username"],
-        **(_redfish(bmc) if fencing["agent"] == "fence_redfish" else _ipmi(fencing)),
+        **_ipmi(fencing),
         **({"system": bmc["system"]} if _ours(fencing) and fencing.get("protocol") == "redfish" else {}),
         **(_own_parameters(document, node) if _ours(fencing) else {}),
         **(_one_try(fencing) if len(cib_devices.names(document, node)) > 1 else {}),
@@ -98,11 +98,6 @@ def _ipmi(fencing: Mapping[str, Any]) -> dict[str, str]:
     return {"lanplus": "1", "cipher": text(fencing["cipher"]), "privlvl": fencing["privlvl"], "ipmitool_path": IPMITOOL}
 
 
-def _redfish(bmc: Mapping[str, Any]) -> dict[str, str]:
-    # Without the machine's own path the agent takes the last one that the BMC lists. BMCs sign their certificates themselves.
-    return {"systems_uri": bmc["system"], "ssl_insecure": "1", "password_script": f"cat {cib_devices.SECRETS}/{bmc['address']}"}
-
-
 def extra_properties(document: Mapping[str, Any]) -> dict[str, str]:
     """Return the cluster properties that come and go with ``hadb:fencing:reservations`` and ``hadb:fencing:sbd``."""
     # A node that hears that it was fenced, and lives, was lied about: it must not only stop its cluster.
@@ -150,9 +145,14 @@ def _levels(document: Mapping[str, Any], node: str) -> list[str]:
     return [",".join(level) for level in (found[:bmcs], found[bmcs:], pill, array) if level]
 
 
+def has_one_level(document: Mapping[str, Any], node: str) -> bool:
+    """Return whether nothing else is tried when a node's first fencing level fails."""
+    return len(_levels(document, node)) == 1
+
+
 def lone_level(document: Mapping[str, Any]) -> list[Finding]:
     """Return a warning where a BMC is all that can fence a node."""
-    if not any("bmc" in known and len(_levels(document, node)) == 1 for node, known in document["nodes"].items()):
+    if not any("bmc" in known and has_one_level(document, node) for node, known in document["nodes"].items()):
         return []
     found = "only BMCs fence: when a server loses its power together with its BMC, the failover waits for manual confirmation"
     return [Finding("cluster", "one-fencing-level", "", found, f"add {sbd.KEY} (docs/howto/sbd.md)")]

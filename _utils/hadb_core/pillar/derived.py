@@ -96,6 +96,16 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
     return {**ours, **changed}
 
 
+def with_own_redfish_agent(given: dict[str, Any]) -> dict[str, Any]:
+    """Return a pillar with ``fence_hadb`` in the place of ``fence_redfish``, which cannot check a BMC's key."""
+    fencing = _mapping(given, "fencing")
+    if fencing.get("agent") != "fence_redfish":
+        return given
+    # The site's BMCs keep the time that they have had for a power command.
+    timeout = timeouts.power_command({"agent": "fence_redfish"})
+    return {**given, "fencing": {"timeout": timeout, **fencing, "agent": "fence_hadb", "protocol": "redfish"}}
+
+
 def with_plugins(document: dict[str, Any]) -> dict[str, Any]:
     """Return a merged document whose server loads the plugin that an account needs: one that replays binlogs needs it too."""
     database = _mapping(document, "database")

@@ -100,7 +100,7 @@ def layers(
     """
     family = {key: value for key, value in os_family.items() if key != "releases"}
     given = taken(plain(pillar), SCHEMA)
-    given = given if isinstance(given, dict) else {}
+    given = derived.with_own_redfish_agent(given) if isinstance(given, dict) else {}
     ours = _known(merge(defaults, family, os_family.get("releases", {}).get(release, {})), SCHEMA)
     return complete(derived.with_plugins(merge(derived.defaults(ours, given), given)))
 

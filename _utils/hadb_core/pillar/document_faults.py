@@ -130,6 +130,12 @@ def _redfish(document: Document) -> Iterator[str]:
         yield fault(
             "hadb:fencing:agent", "is fence_ipmilan, which does not support Redfish", "agent: fence_hadb"
         )
+    for name, node in document["nodes"].items():
+        ca, path = node.get("bmc", {}).get("ca", ""), f"hadb:nodes:{name}:bmc:ca"
+        if ca and not ipmi_access.speaks_redfish(fencing):
+            yield f"{path}: has no effect over IPMI; remove it, or write `protocol: redfish` under hadb:fencing"
+        if "PRIVATE KEY-----" in ca:
+            yield f"{path}: holds a private key; leave only the certificates"
     if not ipmi_access.speaks_redfish(fencing):
         return
     for name, node in document["nodes"].items():

@@ -295,7 +295,7 @@ FENCING = record(
     "Fencing by the nodes' BMCs, over IPMI or Redfish.",
     {
         "agent": choice(
-            "Fence agent. fence_hadb succeeds as soon as the node is off and applies the fencing delay only if the peer is alive.",
+            "Fence agent. fence_hadb succeeds as soon as the node is off and applies the fencing delay only if the peer is alive. fence_redfish stands for fence_hadb with `protocol: redfish` and `timeout: 60`.",
             "fence_hadb",
             "fence_ipmilan",
             "fence_redfish",
@@ -431,7 +431,7 @@ _PACKAGES = {
     "sbd": "SBD",
     "cluster": "Pacemaker and Corosync",
     "fencing": "fence_ipmilan",
-    "fencing_redfish": "fence_redfish",
+    "fencing_redfish": "other fence devices on Ubuntu 22.04",
     "fencing_curl": "BMCs that are asked over Redfish",
     "database_mariadb": "MariaDB",
     "database_mysql": "MySQL",

@@ -73,6 +73,12 @@ NODE = record(
                     "a path such as /redfish/v1/Systems/System.Embedded.1",
                     "/redfish/v1/Systems/1",
                 ),
+                "ca": text(
+                    "For Redfish: the CA of the BMC's certificate, which must name `address`. Left out: hadb pins its key.",
+                    r"^(/[^\n]+|[\s\S]*-----BEGIN [\s\S]+)$",
+                    "PEM text, or the path of a file on the nodes",
+                    "/etc/ssl/bmc-ca.pem",
+                ),
                 "new_password": secret(
                     "The next password. Set it with `salt-run hadb.rotate apply=True`; then make it `password`.",
                     20,

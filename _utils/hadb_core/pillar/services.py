@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from hadb_core import timeouts
+from hadb_core.fencing import ipmi_access
+from hadb_core.pacemaker import cib_fencing
 from hadb_core.pillar import interfaces
 from hadb_core.pillar.document import peer_of
 from hadb_core.storage import sbd
@@ -50,6 +52,17 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
             name: seconds for name, seconds in timeouts.of_pillar(document)._asdict().items() if seconds
         },
         "agents": document["pacemaker"]["agents"],
+        **_of_redfish(document, node),
+    }
+
+
+def _of_redfish(document: Mapping[str, Any], node: str) -> dict[str, Any]:
+    peer = peer_of(document, node)
+    bmc = document["nodes"][peer].get("bmc")
+    if not bmc or not ipmi_access.speaks_redfish(document["fencing"]):
+        return {}
+    return {
+        "redfish": {"address": bmc["address"], "is_only_level": cib_fencing.has_one_level(document, peer)}
     }
 
 

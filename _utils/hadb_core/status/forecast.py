@@ -14,7 +14,7 @@ from hadb_core import notices
 from hadb_core.checks import obstacles, pacemaker, table
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
-from hadb_core.findings import DOWN, WARNING, Finding
+from hadb_core.findings import DOWN, WARNING, Finding, finding
 from hadb_core.pacemaker import cib_health
 from hadb_core.process import RunAll
 from hadb_core.resources import GROUP, SERVER
@@ -43,6 +43,8 @@ def takeover(
     findings += [_at(passive, one) for one in of_passive if one not in reasons and one.code not in implied]
     if active and has_passive and not reasons and not any(map(_makes_health_moot, findings)):
         findings += _of_health_rule(run_all, root, active, passive)
+    if active:
+        findings += _of_stock_redfish(state)
     all_reasons = [
         *({**table.returned(one), "node": active} for one in of_data),
         *map(table.returned, reasons),
@@ -54,6 +56,16 @@ def _is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:
     if of_passive.code == notices.NO_GATEWAY:
         return all(one.code != notices.NO_GATEWAY for one in of_active)
     return table.severity(of_passive.code) != WARNING
+
+
+def _of_stock_redfish(state: Mapping[str, Any]) -> Iterator[dict[str, str]]:
+    """Yield the BMCs whose device checks no key. It stays from 1.3.0 where only the nodes' files were upgraded."""
+    for node in state["nodes"]:
+        if state["resources"].get(f"fence-{node}", {}).get("agent") == "stonith:fence_redfish":
+            found = (
+                f"fence-{node} still uses fence_redfish, which trusts whoever answers at the BMC's address"
+            )
+            yield _at(node, finding("bmc-unpinned", found, "`salt-run hadb.deploy`"))
 
 
 def _makes_health_moot(one: Mapping[str, str]) -> bool:

@@ -41,7 +41,9 @@ def configure(
 
     :param machines: their UUIDs, in the order in which it lists them.
     """
-    _certificate(address, directory)
+    # As a real one, it has the same key after a restart.
+    if not (directory / "key.pem").exists():
+        _certificate(address, directory)
     hashed = bcrypt.hashpw(password.encode(), bcrypt.gensalt(4)).decode()
     (directory / "htpasswd").write_text(f"{username}:{hashed}\n{VIEWER}:{hashed}\n")
     settings: dict[str, Any] = {

@@ -39,6 +39,7 @@ BY_OTHER_TESTS = (
     "dbliving.server", "dbliving.adoption", "dbtrial.variables", "dbtls.status", "dbtls.install", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
     "sbd.status", "sbd.lun", "sbd.relied_on", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
+    "ipmitool.accept_key", "ipmitool.keys_shared", "ipmitool.known_keys", "ipmitool.recognised",
     "hadb.mod_beacon",
 )  # fmt: skip
 

@@ -19,7 +19,7 @@ from hadb_core import files, notices
 from hadb_core.backup import health, service
 from hadb_core.checks import table
 from hadb_core.database import db_directories
-from hadb_core.effects import daemon, sbd_lun
+from hadb_core.effects import daemon, known_bmcs, redfish, sbd_lun
 from hadb_core.findings import finding
 from hadb_core.process import directly
 from hadb_core.storage import multipath_config, sbd
@@ -27,6 +27,7 @@ from hadb_core.storage import multipath_config, sbd
 LISTENS = "   0: 00000000:0CEA 00000000:0000 0A 00000000:00000000 00:00000000\n"
 UNKNOWN = "2026-12-19 18:30:46 0 [ERROR] mariadbd: unknown variable 'max_conections=500'"
 FRESH = 2**32  # as the time of a copy that is never overdue
+KEY, NEW_KEY = (f"sha256//{letter * 43}=" for letter in "AB")
 NO_VOTE = "         1          1   A,NV,NMW db1 (local)\n"
 
 
@@ -125,6 +126,20 @@ def of_bmc(code):
     """So have the logins to a BMC, in test/unit/fencing."""
     fault = finding(code, "the BMC says so", "look")
     return Harm(code, "the BMC says so", lambda host: host.bmc_faults.append(table.returned(fault)))
+
+
+def with_redfish(shows, known=KEY, **fencing):
+    """The peer's BMC shows a key, and this node knows one or not."""
+
+    def act(host):
+        host.document["fencing"].update(protocol="redfish", **fencing)
+        host.patch.setattr(known_bmcs, "DIRECTORY", host.home / "redfish")
+        host.patch.setattr(redfish, "is_installed", lambda: True)
+        host.answers[redfish.CLIENT] = shows
+        if known:
+            known_bmcs.record(host.other, host.document["nodes"][host.other]["bmc"]["address"], known)
+
+    return act
 
 
 def with_backups(host):
@@ -476,6 +491,9 @@ HARMS = (
     Harm("token-below-bond", "802.3ad bond bond0 takes up to 3500 ms", with_one_bond),
     Harm("bond-unwatched", "takes 90 s", lambda host: with_one_bond(host, lacp_rate="slow 0")),
     Harm("cib-unsaved", "is older", lambda host: host.cib.set("epoch", "9999")),
+    Harm("bmc-key", f"it shows the key {NEW_KEY}, but hadb knows {KEY}", with_redfish(NEW_KEY)),
+    Harm("bmc-key-bypassed", "only by the next level", with_redfish(NEW_KEY, reservations=True)),
+    Harm("bmc-unpinned", "trusts whoever answers there", with_redfish(KEY, known="")),
     Harm("one-fencing-level", "only BMCs fence"),
     *map(of_bmc, ("bmc-login", "bmc-of-another", "bmc-address", "bmc-password-changing")),
     Harm("archive-stopped", "does not report", with_backups),
