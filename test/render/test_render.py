@@ -182,6 +182,8 @@ def test_the_preflight_gets_the_redfish_client_where_it_needs_it(minion, fencing
     assert installed & {"curl", "/usr/lib/hadb/redfish"} == (
         {"curl", "/usr/lib/hadb/redfish"} if fencing else set()
     )
+    of_fencing = {one["fun"] for one in minion(pillar).cmd("state.show_low_sls", "hadb.fencing")}
+    assert ("recognised" in of_fencing) == bool(fencing)
 
 
 def test_everything_that_is_installed_is_taken_away_again(minion):

@@ -28,11 +28,9 @@ def recognised(node: Node) -> Iterator[Finding]:
             return
         if error.cause != KEY:
             raise
-        code, can = (
-            ("bmc-key", f"cannot fence {peer}")
-            if node.redfish["is_only_level"]
-            else ("bmc-key-bypassed", f"could fence {peer} only by the next level")
-        )
-        yield finding(
-            code, f"{node.name} {can}, because BMC {address} is not recognised: {error.reason}", error.remedy
-        )
+        why = f"because BMC {address} is not recognised: {error.reason}"
+        if node.redfish["is_only_level"]:
+            yield finding("bmc-key", f"{node.name} cannot fence {peer}, {why}", error.remedy)
+        else:
+            found = f"{node.name} could fence {peer} only by the next level, {why}"
+            yield finding("bmc-key-bypassed", found, error.remedy)

@@ -13,7 +13,9 @@ from fake_host import TIMEOUT, WWID, Host, group
 from fake_master import GOOD, FakeMaster, both
 from harms import (
     HARMS,
+    KEY,
     LISTENS,
+    NEW_KEY,
     bond,
     differing,
     lose_gateway,
@@ -21,6 +23,7 @@ from harms import (
     with_certificate,
     with_one_bond,
     with_option,
+    with_redfish,
     with_sbd,
     with_slow_paths,
 )
@@ -177,6 +180,25 @@ def test_all_faults_are_reported_at_once_also_beside_a_check_that_cannot_tell(pa
     expected = ["server-unstartable", "port-taken", "check-failed"]
     assert codes(passive.unfit()) == expected
     assert sorted(codes(runners(passive)["status"]["findings"])) == sorted(expected)
+
+
+@pytest.mark.parametrize(("reservations", "says"), [(False, "cannot take over"), (True, "can take over")])
+def test_a_bmc_with_another_key_prevents_a_takeover_where_nothing_else_fences(passive, reservations, says):
+    with_redfish(KEY, reservations=reservations)(passive)
+    passive.start().watch()
+    assert passive.line().startswith("OK: ")
+    with_redfish(NEW_KEY, reservations=reservations)(passive)
+    passive.watch(11)
+    assert passive.line().startswith(f"WARNING: database on db1, db2 {says}")
+    assert f"`salt-run hadb.rotate bmc=db1 fingerprint={NEW_KEY}`" in passive.line()
+
+
+def test_the_stock_redfish_agent_of_an_unfinished_upgrade_is_reported(passive):
+    passive.answers["crm_mon"] = re.sub(
+        "stonith:fence_[a-z]+", "stonith:fence_redfish", passive.answers["crm_mon"]
+    )
+    passive.start().watch()
+    assert "fence-db1 still uses fence_redfish" in passive.line()
 
 
 def test_a_check_that_cannot_tell_is_reported_once_that_has_lasted(passive):
