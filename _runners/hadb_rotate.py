@@ -86,7 +86,7 @@ def _accept(pair: Pair, name: str, fingerprint: str | None, test: bool) -> dict[
     """Show or accept the key of a node's BMC. Only its peer is asked, which is the one that fences by it."""
     node = pair.known(name)
     fencer, is_dry = pair.other(node), test or not fingerprint
-    pair.do("saltutil.refresh_pillar", wait=True, through=fencer)
+    pair.refresh_pillar(fencer)
     keys = pair.do("ipmitool.accept_key", node, fingerprint, test=is_dry, through=fencer)
     if keys["old"] == keys["new"]:
         return {**keys, "result": f"{fencer} knows this key already"}

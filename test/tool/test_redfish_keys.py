@@ -78,7 +78,11 @@ class Site:
         bmcs["db2"].machine["UUID"] = OTHER
         self.keys = {node: self.renew(node) for node in ADDRESSES}
         patch.setattr(redfish, "CLIENT", str(home / "db1/redfish"))
-        self.master = {"hadb.document": lambda: self.settings, "hadb_master.ask": self._ask}
+        self.master = {
+            "hadb.document": lambda: self.settings,
+            "hadb.faults": list,
+            "hadb_master.ask": self._ask,
+        }
         patch.setattr(hadb_salt, "functions", lambda opts, cluster=None: self.master)
 
     def bmc(self, node: str) -> dict[str, str]:

@@ -28,7 +28,9 @@ def read() -> dict[str, Known]:
     # A name with a dot in front is a file that is being written. Of two files for one node the later counts.
     found = sorted(DIRECTORY.glob("[!.]*"), key=files.changed)
     parts = {file.name: files.text(file).partition("\n") for file in found}
-    return {node: Known(address, trust.strip()) for address, (node, _, trust) in parts.items() if trust.strip()}
+    return {
+        node: Known(address, trust.strip()) for address, (node, _, trust) in parts.items() if trust.strip()
+    }
 
 
 def write(directory: Path, node: str, known: Known) -> None:
@@ -50,7 +52,7 @@ def forget(node: str, but: str = "") -> None:
 
 
 def admit(access: Callable[[str], Mapping[str, Any]], node: str, address: str, trust: str) -> None:
-    """Put a key or a CA on record if the BMC that has it passes the checks of login and identity. Raises Refused if not.
+    """Put a key or a CA on record if the BMC passes the checks of login and identity with it, or raise Refused.
 
     access
         ``ipmitool.access``.

@@ -45,7 +45,7 @@ def power(account: Mapping[str, str]) -> str:
 
 
 def key(node: str, address: str, trust: str, run_all: RunAll = directly) -> str:
-    """Return the fingerprint of a BMC's key, without a login. Raises ``LoginFailed`` where ``trust`` does not cover it."""
+    """Return the fingerprint of a BMC's key, without a login. Raises LoginFailed unless ``trust`` covers it."""
     no_login = {"username": "-", "password": "", "cipher": "", "privlvl": "", "system": "/"}
     account = {**no_login, "node": node, "address": address, "trust": trust}
     shown = _ask(account, "key", "/", run_all=run_all)

@@ -79,7 +79,7 @@ def plan(here: str, wanted: Mapping[str, Known], known: Mapping[str, Known]) -> 
 def plan_sharing(known: Mapping[str, Mapping[str, str]], with_ca: Collection[str]) -> Plan:
     """Return which keys a node is to get from its peer.
 
-    The node that fences a BMC decides on its key. The other one keeps a copy, for the day when the first is reinstalled.
+    The node that fences a BMC decides on its key. The other one keeps a copy, in case the first is reinstalled.
 
     known
         By node: what ``ipmitool.known_keys`` returns there.
