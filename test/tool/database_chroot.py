@@ -124,6 +124,7 @@ class Node:
                 "kwargs": {**kwargs, "test": True} if test and kind == "_modules" else kwargs,
                 "test": test,
                 "formula": self.formula,
+                "flavour": self.flavour,
                 "pillar": self.pillar,
             }
         )

@@ -52,8 +52,18 @@ def progress(event: dict[str, str], _tag: str) -> None:
     run_all(["sh", "/run/progress", event["line"]])
 
 
+def document() -> dict[str, Any]:
+    """Stand in for ``hadb.document``. Unless a test's pillar says otherwise, the site has no preset."""
+    # Late: most orders do not ask, and the oldest releases lack these names.
+    from documents import completed
+    from hadb_core.pillar.document import merge, redacted
+
+    base = {"hadb": {"database": {"flavour": ORDER["flavour"], "presets": []}}}
+    return redacted(completed(merge(base, ORDER["pillar"])))
+
+
 class Cluster:
-    """Stands in for the module ``pacemaker``. A test may leave scripts: /run/before-stop, /run/before-start."""
+    """Stands in for the module ``pacemaker``. A test may leave scripts in /run: before-stop, before-start, after-start."""
 
     def __init__(self) -> None:
         self.failures: list[dict[str, Any]] = []
@@ -65,6 +75,7 @@ class Cluster:
     def start(self, *_: Any, **__: Any) -> dict[str, Any]:
         if not self.failures and run_all(["sh", "-c", START])["retcode"]:
             self.failures = [{"operation": "db-server_start_0", "node": "db1", "reason": "it ended"}]
+        run_all(["sh", "/run/after-start"])
         return {"lacking": [one["reason"] for one in self.failures]}
 
     def cleanup(self, *_: Any, **__: Any) -> None:
@@ -81,7 +92,7 @@ class Cluster:
 def main(order: dict[str, Any]) -> None:
     """Carry the order out."""
     cluster = Cluster()
-    salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress}
+    salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress, "hadb.document": document}
     salt |= {f"pacemaker.{name}": getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
     opts, pillar = {"test": order["test"]}, order["pillar"]
     for path in sorted(FORMULA.glob("_modules/db*.py")):

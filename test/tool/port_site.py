@@ -94,12 +94,13 @@ class Site:
 
 
 @contextmanager
-def _own_network() -> Iterator[None]:
+def own_network(commands: str) -> Iterator[None]:
+    """Put this thread, and all that it starts, into a new network that `ip` makes of some commands."""
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net", "rb") as before:  # noqa: PTH123 - a namespace
         assert libc.unshare(_CLONE_NEWNET) == 0
         try:
-            subprocess.run(["ip", "-batch", "-"], input=_NETWORK, text=True, check=True)
+            subprocess.run(["ip", "-batch", "-"], input=commands, text=True, check=True)
             yield
         finally:
             assert libc.setns(before.fileno(), _CLONE_NEWNET) == 0
@@ -107,7 +108,7 @@ def _own_network() -> Iterator[None]:
 
 @pytest.fixture
 def site(db: Database) -> Iterator[Site]:
-    with _own_network():
+    with own_network(_NETWORK):
         made = Site(db)
         yield made
         if made.holder:
