@@ -73,7 +73,7 @@ def furnish(site: Site) -> None:
     site.query(
         *(f"CREATE DATABASE IF NOT EXISTS {one}" for one in (*DATABASES, "nova_cell0")),
         *(f"CREATE TABLE {one}.t (id INT)" for one in DATABASES),
-        "CREATE TABLE nova_api.cell_mappings (name VARCHAR(255), database_connection TEXT)",
+        "CREATE TABLE nova_api.cell_mappings (uuid CHAR(36), database_connection TEXT)",
         "CREATE PROCEDURE vault.p() SQL SECURITY INVOKER DO 1",
         f"CREATE ROLE {ROLE}",
         f"GRANT UPDATE ON vault.* TO {ROLE}",

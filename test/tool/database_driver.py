@@ -53,13 +53,14 @@ def progress(event: dict[str, str], _tag: str) -> None:
 
 
 def document() -> dict[str, Any]:
-    """Stand in for ``hadb.document``. Unless a test's pillar says otherwise, the site has no preset."""
-    # Late: most orders do not ask, and the oldest releases lack these names.
-    from documents import completed
+    """Stand in for ``hadb.document``: a test's pillar over the lab's, which has neither presets nor accounts here."""
+    # Late, because most orders do not ask.
+    import documents
     from hadb_core.pillar.document import merge, redacted
 
-    base = {"hadb": {"database": {"flavour": ORDER["flavour"], "presets": []}}}
-    return redacted(completed(merge(base, ORDER["pillar"])))
+    lab = documents.load("test/lab/pillar.sls")
+    lab["hadb"]["database"] = {"flavour": ORDER["flavour"], "presets": []}
+    return redacted(documents.completed(merge(lab, ORDER["pillar"])))
 
 
 class Cluster:
@@ -92,7 +93,8 @@ class Cluster:
 def main(order: dict[str, Any]) -> None:
     """Carry the order out."""
     cluster = Cluster()
-    salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress, "hadb.document": document}
+    salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress}
+    salt |= {"hadb.document": document, "hadb.faults": list}
     salt |= {f"pacemaker.{name}": getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
     opts, pillar = {"test": order["test"]}, order["pillar"]
     for path in sorted(FORMULA.glob("_modules/db*.py")):

@@ -305,11 +305,18 @@ class Model:
     def _faults(self) -> str:
         """Return why hadb.verify fails."""
         self.site.pillar = self.pillar.written()
-        return "\n".join(self.site.call("dbcontent.access")["faults"])
+        try:
+            said = self.site.call("dbcontent.access")
+        except Failed as error:
+            return str(error)
+        return "\n".join([*said["changes"], *said["failures"], *said["warnings"]])
 
     def _apply(self, by_state: bool, close: Sequence[str] = (), test: bool = False) -> Outcome:
         """Run the state as hadb.deploy does, or the function of hadb.accounts."""
         self.site.pillar = self.pillar.written()
+        if not by_state:
+            said = self.site.call("dbcontent.access", apply=not test, **({"close": close} if close else {}))
+            return Outcome(not said["failures"], sorted(said["changes"]), "\n".join(said["failures"]))
         database = completed(self.site.pillar)["database"]
         accounts = {
             name: {key: value for key, value in one.items() if "password" not in key}
@@ -367,7 +374,7 @@ def _of(access: Access, names: Collection[str]) -> Access:
 
 
 def _named(text: str, names: Collection[str]) -> set[str]:
-    return {name for name in names if re.search(rf"\b{name}'?@", text)}
+    return {name for name in names if re.search(rf"\b{name}'?@|(^|\] |: |of ){name} (has|keeps|from) ", text)}
 
 
 def _compare(found: Access, wanted: Access) -> None:
