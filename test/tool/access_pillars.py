@@ -89,10 +89,10 @@ class Pillar:
         return self.passwords[name][-1]
 
     def rewrite(self, changed_by_hand: Collection[str] = ()) -> None:
-        """Change something of most accounts."""
+        """Change something of most accounts. One that is handed over to `other_accounts` stays there."""
         for name in NAMES:
             if name not in self.accounts:
-                if self.dice.random() < 0.6:
+                if name not in self.others and self.dice.random() < 0.6:
                     self._join(name)
             elif (luck := self.dice.random()) < (0.3 if name == ADMIN else 0.12):
                 self.leave(name)
@@ -141,10 +141,6 @@ class Pillar:
             account |= {"old_password": present} if self.dice.random() < 0.5 else {}
 
     def _join(self, name: str) -> None:
-        if name in self.others:
-            self.others.remove(name)
-            # hadb does not guess whether an account that it takes over shall go on requiring TLS.
-            self.gone[name].setdefault("tls", False)
         if name in self.gone:
             self.accounts[name] = self.gone.pop(name)
             return

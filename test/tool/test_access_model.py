@@ -155,13 +155,12 @@ class Model:
         self._expect(self.pillar.others, STRAY)
         assert done.changes == predicted.changes
         before = self._accounts()
-        assert self._apply(by_state)[:2] == (True, [])
+        self._verify(apply=True)
         assert self._accounts() == before, "the second run has changed something"
         if unflushed := [name for name, kind in self.meddled.items() if "unflushed" in kind]:
             self.site.query("FLUSH PRIVILEGES")
             _compare(self._look(unflushed), _of(self.seen, unflushed))
         self.meddled.clear()
-        self._verify()
 
     def work_through_a_run(self) -> None:
         """Without the operator's word no session loses anything. With it, those end that the pillar does not give."""
@@ -256,7 +255,7 @@ class Model:
 
     def _exchange(self, function: str, in_data: Access, **how: Any) -> None:
         """Hold hadb up as soon as the server has started, and log in."""
-        site, live = self.site, self.seen
+        site, live, was_locked = self.site, self.seen, bool(self._hosts(STRAY, is_open=False))
         site.pillar = self.pillar.written()
         if not self.is_today and function == "dbbackup.restore":
             wanted = completed(site.pillar)["database"]["accounts"]
@@ -268,7 +267,7 @@ class Model:
         try:
             until(lambda: started.exists() or job.poll() is not None, PATIENCE, "no server starts", 0.05)
             assert started.exists(), job.communicate()
-            self._expect_of_data(live, in_data)
+            self._expect_of_data(live, in_data, was_locked)
             before = self._accounts()[1:]
         finally:
             (site.work / "run/after-start").unlink()
@@ -280,12 +279,12 @@ class Model:
         self.meddled.clear()
         self._verify()
 
-    def _expect_of_data(self, live: Access, in_data: Access) -> None:
-        """Accounts of others are as the data has them. A stray is only if that gives it nothing new."""
+    def _expect_of_data(self, live: Access, in_data: Access, was_locked: bool) -> None:
+        """Accounts of others are as the data has them. So is a stray that is unchanged, or open and an admin's."""
         self.seen = self._look(EVERYBODY)
         ours = [name for name in NAMES if name not in self.pillar.others]
         wanted = self.pillar.allows(self._logins(ours)) | _of(in_data, [OTHER])
-        if self.pillar.has_admin or _of(in_data, [STRAY]) == _of(live, [STRAY]):
+        if (self.pillar.has_admin and not was_locked) or _of(in_data, [STRAY]) == _of(live, [STRAY]):
             wanted |= _of(in_data, [STRAY])
         _compare(_of(self.seen, [*ours, OTHER, STRAY]), wanted)
 
@@ -295,18 +294,18 @@ class Model:
         self.seen = self._look(EVERYBODY)
         _compare(self.seen, wanted)
 
-    def _verify(self, differing: Collection[str] = ()) -> None:
+    def _verify(self, differing: Collection[str] = (), apply: bool = False) -> None:
         if self.is_today:
             is_stray = _of(self.seen, [STRAY]) and not self.pillar.has_admin
-            faults = self._faults()
+            faults = self._faults(apply)
             assert _named(faults, EVERYBODY) == {*differing, *([STRAY] if is_stray else [])}, faults
             assert bool(faults) == bool(differing or is_stray), faults
 
-    def _faults(self) -> str:
-        """Return why hadb.verify fails."""
+    def _faults(self, apply: bool = False) -> str:
+        """Return why hadb.verify fails. With `apply`, what a run changes is among it."""
         self.site.pillar = self.pillar.written()
         try:
-            said = self.site.call("dbcontent.access")
+            said = self.site.call("dbcontent.access", apply=apply)
         except Failed as error:
             return str(error)
         return "\n".join([*said["changes"], *said["failures"], *said["warnings"]])

@@ -14,7 +14,7 @@ import pytest
 from agent_chroot import wait_until
 from chroots import SERVERS
 from database_agent import INSTANCE
-from database_chroot import Failed, Node, small
+from database_chroot import Node, small
 
 from hadb_core.pillar import account_faults
 
@@ -176,7 +176,8 @@ def test_extra_databases_and_accounts_are_left_alone(instance: Node) -> None:
         "CREATE DATABASE precious; CREATE USER 'other'@'%'; GRANT SELECT ON precious.* TO 'nova'@'%';"
     )
     done = _content(instance)
-    assert done["changes"] == {} and "other@%" in done["comment"]
+    assert list(done["changes"]) == ["grant of nova@% on precious"] and "other@%" in done["warnings"][0]
+    assert instance.call("dbcontent.accounts", instance.flavour)["other@%"]["open"]
     assert "precious" in instance.call("dbcontent.databases", instance.flavour)
 
 
@@ -332,7 +333,10 @@ def test_old_tables_of_nova_are_noticed_without_opening_every_table(
         node.sql("CREATE DATABASE nova CHARACTER SET utf8mb3 COLLATE utf8mb3_general_ci;"
                  f"CREATE TABLE nova.instances (id INT); {tables} FLUSH TABLES;")  # fmt: skip
         before = opened()
-        assert node.call("dbcontent.content", "mariadb")["general"] == ["nova"]
+        assert (
+            "Tables of nova have the collation utf8mb3_general_ci"
+            in _content(node, test=True, presets=[])["comment"]
+        )
         assert opened() - before < 200
     finally:
         node.stop(signal.SIGKILL)
@@ -388,12 +392,12 @@ def test_the_plain_client_of_the_node_finds_the_server(instance: Node) -> None:
 @everywhere
 def test_a_failing_statement_makes_no_account_and_shows_no_statement(instance: Node) -> None:
     instance.start()
-    with pytest.raises(Failed, match="CommandFailed: .*ERROR"):
-        instance.call("dbcontent.grant", "nobody", "%", "nova", ["SELECT"], instance.flavour)
-    with pytest.raises(Failed, match="ERROR") as error:
-        instance.call("dbcontent.account_create", "root", "localhost", KEY, instance.flavour)
-    assert "IDENTIFIED" not in str(error.value)
-    assert "nobody@%" not in instance.call("dbcontent.accounts", instance.flavour)
+    # Longer than either server allows, so CREATE USER fails and the GRANT after it would find no account.
+    name = "n" * 129
+    instance.pillar["hadb"]["database"]["accounts"][name] = {"password": SECRET}
+    done = _content(instance, presets=[], accounts={name: {"grants": {"nova": "SELECT"}}})
+    assert done["result"] is False and "ERROR" in done["comment"] and "IDENTIFIED" not in done["comment"]
+    assert not [who for who in instance.call("dbcontent.accounts", instance.flavour) if who.startswith("nn")]
 
 
 @everywhere

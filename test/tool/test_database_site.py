@@ -88,7 +88,7 @@ def test_a_certificate_is_renewed_under_a_session_and_an_account_needs_tls(node)
     )
     with pytest.raises(pymysql.OperationalError, match="1045"):
         connect(ssl_disabled=True)
-    assert (account(node), account(node, tls=False)) == ([], ["TLS of nova@%", "TLS of nova@localhost"])
+    assert (account(node), account(node, tls=False)) == (["TLS of nova@%", "TLS of nova@localhost"], [])
     connect(ssl_disabled=True).close()
 
 

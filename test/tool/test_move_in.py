@@ -15,6 +15,7 @@ from documents import ROOT
 NOVA = Path(sys.prefix).with_name("venv-nova") / "bin"
 PAGE = (ROOT / "docs/howto/move-in.md").read_text(encoding="utf-8")
 OLD, NEW = "127.0.7.51", "127.0.7.50"
+PASSWORD = "tool-test-nova"
 
 # Nova is installed by `make faults`.
 pytestmark = pytest.mark.faults
@@ -26,9 +27,7 @@ def server(tmp_path):
 
     def start(suite, address, **settings):
         node = Node(
-            suite,
-            tmp_path / suite,
-            {"hadb": {"database": {"accounts": {"nova": {"password": "change-me-nova"}}}}},
+            suite, tmp_path / suite, {"hadb": {"database": {"accounts": {"nova": {"password": PASSWORD}}}}}
         )
         made.append(node)
         node.made(database("mariadb", 3306, **settings) | {"bind_address": address})
@@ -46,6 +45,7 @@ def server(tmp_path):
 def test_nova_moves_in_and_never_asks_the_old_server_again(server, tmp_path):
     look, dump, load, cells = re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL)
     (connection,) = re.findall(r"```ini\n(.*?)```", PAGE, re.DOTALL)
+    connection = connection.replace("change-me-nova", PASSWORD)
     old = server("bookworm", OLD)
     new = server("trixie", NEW, **{"loose-character-set-collations": "utf8mb3=utf8mb3_general_ci"})
 
