@@ -209,3 +209,26 @@ def test_a_root_that_an_import_has_replaced_is_told_and_mended_as_the_runbook_sa
     else:
         site.sql(remedy)
     site.deploy(nova=nova(NEW), heat=nova())
+
+
+def test_what_is_granted_to_the_role_of_all_accounts_is_taken_back(site):
+    site.deploy(nova=nova())
+    site.sql(
+        "CREATE TABLE nova_api.t (a INT); CREATE ROLE boss; GRANT boss TO hadb_pillar; GRANT PROCESS ON *.* TO boss;"
+        "GRANT SELECT ON *.* TO hadb_pillar; GRANT DELETE ON nova_api.* TO hadb_pillar;"
+        "GRANT UPDATE ON nova_api.t TO hadb_pillar; GRANT INSERT ON nova.* TO boss;"
+        + ("ALTER USER hadb_pillar ACCOUNT UNLOCK" if site.flavour == "mysql" else "")
+    )
+    assert len(site.deploy(nova=nova())["changes"]) == 4 + (site.flavour == "mysql")
+    assert site.sql("SHOW GRANTS FOR hadb_pillar").split(" TO ")[:-1] == ["GRANT USAGE ON *.*"]
+
+
+def test_rows_that_were_deleted_without_a_flush_give_no_access(site):
+    site.deploy(nova=nova())
+    site.sql(
+        f"CREATE USER old IDENTIFIED BY '{OLD}'; GRANT SELECT ON nova_api.* TO nova;"
+        "DELETE FROM mysql.user WHERE User = 'old'; DELETE FROM mysql.db WHERE Db = 'nova_api'"
+    )
+    assert site.can("old", OLD) and site.can("nova", OLD, "USE nova_api")
+    assert sorted(site.deploy(nova=nova())["changes"]) == ["access of nova@%", "access of old@%"]
+    assert not site.can("old", OLD) and not site.can("nova", OLD, "USE nova_api")

@@ -53,6 +53,10 @@ class Facts:
         Why Nova's cells could not be read.
     definers
         The accounts that a view, trigger, routine or event runs as.
+    mark
+        The role that all of the pillar's accounts have.
+    unflushed
+        The accounts that have more in the server's memory than in its tables.
     """
 
     flavour: str
@@ -62,6 +66,8 @@ class Facts:
     unread_cells: str = ""
     definers: Collection[str] = ()
     has_tls: bool = True
+    mark: Held = field(default_factory=lambda: Held(MARK, ""))
+    unflushed: Sequence[Held] = ()
 
 
 @dataclass(frozen=True)
@@ -108,7 +114,7 @@ def plan(facts: Facts, target: Wanted, former: Collection[str] = ()) -> Access:
         by_name[one.name].append(one)
     marked = {*former, *(one.name for one in facts.accounts if one.is_marked)}
     named = {account.name: account for account in target.accounts}
-    changes: list[Change] = []
+    changes = list(_of_the_server(facts))
     held_back: list[Finding] = []
     for name in sorted({*named, *marked, *target.close}):
         sessions = [one for one in facts.sessions if one.name == name]
@@ -146,6 +152,17 @@ def _word(name: str) -> str:
 def locking(account: Held) -> Change:
     """Return the change that locks an account."""
     return Change(Does.CLOSE, account, f"account {account}", "open", "locked", db_sql.lock(account.sql, True))
+
+
+def _of_the_server(facts: Facts) -> Iterator[Change]:
+    """Yield what takes away the access that no account's own rows show."""
+    for one in facts.unflushed:
+        # Before any change the server reads its tables again.
+        yield Change(Does.CLEAR, one, f"access of {one}", "more than in the grant tables", "as in those", "")
+    yield from _grants(facts.flavour, Account(MARK, ()), facts.mark, ())
+    # MySQL's roles are locked accounts without a password.
+    if facts.mark.methods and not facts.mark.is_locked:
+        yield locking(facts.mark)
 
 
 def _for_named(facts: Facts, wanted: Account, is_marked: bool, has_word: bool) -> Access:

@@ -60,6 +60,11 @@ SESSIONS = """SELECT JSON_OBJECT('kind', 'session', 'id', ID, 'name', USER, 'cli
  ID IN (SELECT PROCESSLIST_ID FROM performance_schema.threads WHERE CONNECTION_TYPE = 'SSL/TLS'))
  FROM information_schema.PROCESSLIST WHERE COMMAND NOT IN ('Killed', 'Connect', 'Daemon');
 """
+# What the server has in its memory. It goes by that until FLUSH PRIVILEGES, whatever was done to the tables.
+IN_FORCE = """SELECT DISTINCT JSON_OBJECT('kind', 'in force', 'who', GRANTEE) FROM information_schema.USER_PRIVILEGES;
+SELECT JSON_OBJECT('kind', 'in force on', 'who', GRANTEE, 'database', TABLE_SCHEMA, 'right', PRIVILEGE_TYPE)
+ FROM information_schema.SCHEMA_PRIVILEGES WHERE PRIVILEGE_TYPE <> 'USAGE';
+"""
 DEFINERS = "".join(
     f"SELECT DISTINCT JSON_OBJECT('who', DEFINER) FROM information_schema.{table};\n"
     for table in ("VIEWS", "TRIGGERS", "ROUTINES", "EVENTS")
@@ -135,8 +140,10 @@ class Held:
 
     @property
     def sql(self) -> str:
-        """Its name in a statement."""
-        return f"{db_sql.text(self.name)}@{db_sql.text(self.host)}"
+        """Its name in a statement. MariaDB's roles have no host."""
+        return (
+            db_sql.text(MARK) if self.name == MARK else f"{db_sql.text(self.name)}@{db_sql.text(self.host)}"
+        )
 
     @property
     def plugin(self) -> str:
@@ -179,13 +186,38 @@ def parse(flavour: str, rows: Iterable[Mapping[str, Any]]) -> list[Held]:
     about: dict[tuple[str, str], list[Mapping[str, Any]]] = defaultdict(list)
     for row in rows:
         if "grantee" in row:
-            # 'nova'@'%', whatever is in the name.
-            name, _, host = row["grantee"][1:-1].rpartition("'@'")
-            about[name, host].append(row)
+            about[_grantee(row["grantee"])].append(row)
         elif "host" in row:
             about[row["name"], row["host"]].append(row)
     found = (_held(flavour, *who, some) for who, some in sorted(about.items()) if who[0] != MARK)
     return [one for one in found if one.methods or one.grants or one.roles]
+
+
+def mark(flavour: str, rows: Iterable[Mapping[str, Any]]) -> Held:
+    """Return the role :data:`MARK` in the same rows."""
+    host = db_hosts.ANY if flavour == "mysql" else ""
+    return _held(
+        flavour, MARK, host, (row for row in rows if (row.get("name"), row.get("host")) == (MARK, host))
+    )
+
+
+def unflushed(accounts: Iterable[Held], rows: Sequence[Mapping[str, Any]]) -> list[Held]:
+    """Return the accounts in the rows of :data:`IN_FORCE` that the tables lack, or give less on a database."""
+    # The server loads a host in small letters, and may take an empty one for any.
+    stored = {
+        (one.name, host): one.grants
+        for one in accounts
+        if one.methods
+        for host in (one.host, one.host.lower() or db_hosts.ANY)
+    }
+    loaded = {_grantee(row["who"]) for row in rows if row["kind"] == "in force"}
+    found = loaded - stored.keys()
+    for row in rows:
+        # MariaDB lists the grants of roles here too.
+        if row["kind"] == "in force on" and (who := _grantee(row["who"])) in loaded and who in stored:
+            grant = stored[who].get(f"{db_sql.quoted(row['database'])}.*")
+            found |= set() if grant and row["right"] in grant.privileges else {who}
+    return [Held(*who) for who in sorted(found) if who[0] != MARK]
 
 
 def sessions(rows: Iterable[Mapping[str, Any]]) -> list[Session]:
@@ -219,6 +251,12 @@ def summary(account: Held) -> dict[str, Any]:
         "grants": whole,
         "more": bool(has_more) or account.tls not in ("", "ANY"),
     }
+
+
+def _grantee(text: str) -> tuple[str, str]:
+    """Return name and host of ``'nova'@'%'``, whatever is in the name."""
+    name, _, host = text[1:-1].rpartition("'@'")
+    return name, host
 
 
 def _grants(table: str, database: str, columns: Sequence[Mapping[str, Any]]) -> str:

@@ -90,11 +90,13 @@ class Server:
         asked = (
             db_facts.DATABASES + db_facts.COLLATIONS[self.flavour] + db_accounts.query(self.flavour, columns)
         )
-        rows = self._query(asked + db_accounts.SESSIONS)
+        rows = self._query(asked + db_accounts.IN_FORCE + db_accounts.SESSIONS)
         has_tls = all(row["kind"] != "no tls" for row in rows)
         facts = Facts(
             self.flavour, db_accounts.parse(self.flavour, rows), db_accounts.sessions(rows), has_tls=has_tls
         )
+        mark, unflushed = db_accounts.mark(self.flavour, rows), db_accounts.unflushed(facts.accounts, rows)
+        facts = replace(facts, mark=mark, unflushed=unflushed)
         try:
             if places := [row["database"] for row in columns if row["kind"] == "cells"]:
                 facts = replace(
