@@ -437,10 +437,37 @@ def test_clients_get_in_with_the_pillars_password_at_once(site):
     site.query("CREATE USER nova IDENTIFIED BY 'the-one-before'")
     name = site.backup()
     site.pillar = {"hadb": {"database": {"accounts": {"nova": {"password": "the-rotated-one"}}}}}
-    assert site.restore(name=name, accounts=["nova@%", "nova@localhost"])["warnings"] == []
-    keys = {"nova@%": "hadb:database:accounts:nova:password"}
-    accounts = site.call("dbcontent.content", site.flavour, password_keys=keys)["accounts"]
-    assert accounts["nova@%"]["password"] is True and "nova@localhost" not in accounts
+    assert site.restore(name=name)["warnings"] == []
+    login = {"host": "127.0.0.1", "port": site.port, "user": "nova"}
+    pymysql.connect(**login, password="the-rotated-one").close()
+    with pytest.raises(pymysql.OperationalError, match="1045"):
+        pymysql.connect(**login, password="the-one-before")
+
+
+@any_server
+def test_a_replay_passes_edits_of_the_grant_rows_that_an_earlier_restore_has_made(site):
+    name = site.backup()
+    nova = {"password": "the-pillars-one", "grants": {"shop": "SELECT"}}
+    site.pillar = {"hadb": {"database": {"accounts": {"nova": nova}}}}
+    site.restore(name=name)
+    site.query("UPDATE mysql.db SET Insert_priv = 'Y' WHERE User = 'nova'")
+    site.insert(3)
+    site.query("DELETE FROM mysql.db WHERE User = 'nova'")
+    site.restore("now")
+    assert site.rows() == [1, 2, 3]
+    assert site.call("dbcontent.grants", site.flavour)["nova@%"] == {"shop": ["SELECT"]}
+
+
+@any_server
+def test_a_restore_does_not_unlock_an_account_of_the_administrator(site):
+    site.query("CREATE USER old IDENTIFIED BY 'a-leaked-one'")
+    name = site.backup()
+    site.query("ALTER USER old ACCOUNT LOCK")
+    admin = {"password": "the-pillars-one", "admin": True, "hosts": ["10.0.0.1"]}
+    site.pillar = {"hadb": {"database": {"accounts": {"deployer": admin}}}}
+    assert "old@%" in site.restore(name=name)["warnings"][0]
+    with pytest.raises(pymysql.OperationalError, match="locked"):
+        pymysql.connect(host="127.0.0.1", port=site.port, user="old", password="a-leaked-one")
 
 
 @any_server

@@ -78,10 +78,15 @@ class Admission:
         accounts = tuple(replace(one, examples=()) for one in self._target.accounts)
         target = replace(self._target, accounts=accounts)
         former = {one.name for one in self._live if one.is_marked}
-        access = db_access.plan(db_access.Facts(facts.flavour, facts.accounts), target, former)
+        access = db_access.plan(
+            db_access.Facts(facts.flavour, facts.accounts, mark=facts.mark), target, former
+        )
         kept = db_audit.keepers(facts.accounts, target)
         differing = {keeper: [one for one in some if one not in self._live] for keeper, some in kept.items()}
-        revived = [one for one in differing[db_audit.UNKNOWN] if one.name not in former]
+        # An earlier restore may have locked it, which no binlog shows.
+        locked = {str(one) for one in self._live if one.is_locked}
+        unlocked = [one for one in differing[db_audit.ADMINISTRATOR] if str(one) in locked]
+        revived = [one for one in (*differing[db_audit.UNKNOWN], *unlocked) if one.name not in former]
         server.change([*access.changes, *map(db_access.locking, revived)], db_contents.UNLOGGED)
         facts = server.read()[1]
         warnings = [
@@ -96,7 +101,7 @@ class Admission:
         theirs = [
             one
             for one in (*differing[db_audit.ADMINISTRATOR], *differing[db_audit.OTHER])
-            if one.name not in former
+            if one.name not in former and one not in revived
         ]
         if theirs:
             warnings.append(

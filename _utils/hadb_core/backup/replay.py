@@ -22,6 +22,9 @@ _CHUNK = 8 << 20
 _FIRST_EVENT = 4  # offset
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 0.5  # s between two looks at the thread
 _MISSING_ROW = "1032"
+_IN_A_GRANT_TABLE = re.compile(
+    r" on table mysql\.(db|user|\w+_priv|roles_mapping|role_edges|default_roles|global_grants);"
+)
 _IN_MEMORY = (
     "SELECT JSON_OBJECT('name', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME)) FROM information_schema.TABLES"
     " WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE';\n"
@@ -133,6 +136,15 @@ class Replay:
             self._execute(f"SET GLOBAL replicate_ignore_table = {db_sql.text(listed)}")
 
     def _play(self, segment: Segment, meter: progress.Meter) -> None:
+        # No binlog has the access that a restore has given its data, so a later edit of those rows may not fit.
+        while edit := self._play_as("STRICT", segment, meter):
+            self._play_as("IDEMPOTENT", segment._replace(start=edit.start, end=edit.end), meter)
+            if edit.end == segment.end:
+                break
+            segment = segment._replace(start=edit.end)
+
+    def _play_as(self, mode: str, segment: Segment, meter: progress.Meter) -> Commit | None:
+        """Return the commit at which a strict replay has stopped for a row of the grant tables."""
         head = binlog.head(segment.path)
         start = max(segment.start, len(head))
         end = self._write(head, segment._replace(start=start))
@@ -140,7 +152,7 @@ class Replay:
         at = len(head) if segment.start else _FIRST_EVENT
         sql, name = self._sql, db_sql.text(self._relay_log.name)
         self._execute(f"{sql.change} RELAY_LOG_FILE = {name}, RELAY_LOG_POS = {at} {sql.channel}")
-        status = self._run("STRICT", at, end, meter)
+        status = self._run(mode, at, end, meter)
         if status["Last_SQL_Errno"] == _MISSING_ROW and self._is_about_memory_table(self._error(status)):
             # No backup has the rows of such a table, and the next start of the server empties it anyway.
             status = self._run("IDEMPOTENT", int(status["Relay_Log_Pos"]), end, meter)
@@ -154,9 +166,12 @@ class Replay:
         )
         failed = next((one for one in rest if one.end >= int(named[1] if named else 0)), None)
         if failed and failed.end <= segment.end:
+            if mode == "STRICT" and _IN_A_GRANT_TABLE.search(error):
+                return failed
             raise self._failure(segment, failed, error or "the SQL thread has stopped")
         if error:
             raise HadbError(f"the replay of {segment.path} fails: {error}")
+        return None
 
     def _write(self, head: bytes, segment: Segment) -> int:
         """Make a segment the relay log, and return the size of that."""
