@@ -52,8 +52,19 @@ def progress(event: dict[str, str], _tag: str) -> None:
     run_all(["sh", "/run/progress", event["line"]])
 
 
+def document() -> dict[str, Any]:
+    """Stand in for ``hadb.document``: a test's pillar over the lab's, which has neither presets nor accounts here."""
+    # Late, because most orders do not ask.
+    import documents
+    from hadb_core.pillar.document import merge, redacted
+
+    lab = documents.load("test/lab/pillar.sls")
+    lab["hadb"]["database"] = {"flavour": ORDER["flavour"], "presets": []}
+    return redacted(documents.completed(merge(lab, ORDER["pillar"])))
+
+
 class Cluster:
-    """Stands in for the module ``pacemaker``. A test may leave scripts: /run/before-stop, /run/before-start."""
+    """Stands in for the module ``pacemaker``. A test may leave scripts in /run: before-stop, before-start, after-start."""
 
     def __init__(self) -> None:
         self.failures: list[dict[str, Any]] = []
@@ -65,6 +76,7 @@ class Cluster:
     def start(self, *_: Any, **__: Any) -> dict[str, Any]:
         if not self.failures and run_all(["sh", "-c", START])["retcode"]:
             self.failures = [{"operation": "db-server_start_0", "node": "db1", "reason": "it ended"}]
+        run_all(["sh", "/run/after-start"])
         return {"lacking": [one["reason"] for one in self.failures]}
 
     def cleanup(self, *_: Any, **__: Any) -> None:
@@ -82,6 +94,7 @@ def main(order: dict[str, Any]) -> None:
     """Carry the order out."""
     cluster = Cluster()
     salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress}
+    salt |= {"hadb.document": document, "hadb.faults": list}
     salt |= {f"pacemaker.{name}": getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
     opts, pillar = {"test": order["test"]}, order["pillar"]
     for path in sorted(FORMULA.glob("_modules/db*.py")):

@@ -182,7 +182,7 @@ def root_account(node: Node) -> Iterator[Finding]:
     """hadb can log in, also after the server's next start. The monitor's own session would outlast a change."""
     socket = node.database["socket"]
     try:
-        if db_client.ping(node.run_all, socket):
+        if Path(socket).exists():
             yield from db_audit.root(db_contents.accounts(node.run_all, socket, node.database["flavour"]))
     except db_client.RootRefused as error:
         yield finding("root-unusable", error.reason, error.remedy)

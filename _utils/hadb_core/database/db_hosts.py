@@ -59,9 +59,8 @@ def is_everywhere(host: str) -> bool:
 
 
 def _covers(wide: str, narrow: str) -> bool:
-    return (
-        wide == narrow or _is_within(narrow, wide) or (_is_open_ended(wide) and narrow.startswith(wide[:-1]))
-    )
+    by_start = _is_open_ended(wide) and _start(narrow).startswith(_start(wide))
+    return wide == narrow or by_start or _is_within(narrow, wide)
 
 
 def _apart(one: str, other: str) -> bool:
@@ -76,10 +75,11 @@ def _apart(one: str, other: str) -> bool:
 
 def _yields(host: str, wanted: str) -> bool:
     """Return whether both flavours try ``wanted`` first. Other orders differ between them."""
-    is_longer = len(_start(wanted)) >= len(host) and wanted.startswith(host[:-1])
-    return (
-        host == ANY or (_is_open_ended(host) and is_longer) or ("%" in host and not re.search("[%_]", wanted))
-    )
+    if "/" in wanted:
+        return "%" in host and _covers(host, wanted)
+    # MySQL goes by the place of the first wildcard alone.
+    is_longer = _is_open_ended(host) and _covers(host, wanted) and _start(wanted) != _start(host)
+    return host == ANY or is_longer or ("%" in host and wanted == _start(wanted))
 
 
 def _is_open_ended(host: str) -> bool:

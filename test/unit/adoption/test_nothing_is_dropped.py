@@ -196,7 +196,7 @@ def test_what_the_pillar_would_close_is_refused_and_what_it_cannot_say_is_left_t
         )
         return [line.partition(":")[0] for line in items.by_fate(list(found))["refused"]]
 
-    assert refusals() == ["grant of nova@% on nova", "account nova@%"]
+    assert refusals() == ["grant of nova@% on nova.*", "account nova@%"]
     assert refusals(close=["nova"]) == []
 
 

@@ -293,9 +293,11 @@ def test_an_idle_node_starts_few_programs(monkeypatch, tmp_path, is_active):
     host.watch(10)
     host.ran.clear()
     host.watch(300)
-    programs = [argv[0] for argv in host.ran if argv[0] != "attrd_updater"]
+    programs = [argv[0].rpartition("/")[2] for argv in host.ran if argv[0] != "attrd_updater"]
     expected = (
-        {"vgs": 1, "multipathd": 10} if is_active else {"vgs": 10, "multipathd": 10, "corosync-cmapctl": 10}
+        {"vgs": 1, "multipathd": 10, "mariadb": 6}
+        if is_active
+        else {"vgs": 10, "multipathd": 10, "corosync-cmapctl": 10}
     )
     assert {name: programs.count(name) for name in programs} == expected
 

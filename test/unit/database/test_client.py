@@ -121,7 +121,7 @@ def test_a_root_that_needs_a_password_is_told_with_the_way_back(install: Callabl
     install("mariadb")
     denied = "ERROR 1045 (28000): Access denied for user 'root'@'localhost' (using password: NO)"
     with refused(
-        Refused,
-        "the database requires a password for root, so hadb cannot log in. What to do: log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket)",
+        db_client.RootRefused,
+        f"hadb cannot log in to the database as root: {denied}. What to do: log in on this node with root's password, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket). Without one: docs/runbook.md#root-unusable",
     ):
         db_client.query(answering(code=1, err=denied)[1], "SELECT 1;", "/run/s")

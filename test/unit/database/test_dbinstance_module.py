@@ -158,8 +158,8 @@ def test_a_server_answers_or_is_not_there_or_is_ill(node, tmp_path):
     assert node.module.ping(str(socket)) is False
     node.answers["SELECT"] = (1, "", "ERROR 1045 (28000): Access denied\n")
     with refused(
-        Refused,
-        "the database requires a password for root, so hadb cannot log in. What to do: log in with it on this node, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket)",
+        db_client.RootRefused,
+        "hadb cannot log in to the database as root: ERROR 1045 (28000): Access denied. What to do: log in on this node with root's password, and run: ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket; (MySQL: IDENTIFIED WITH auth_socket). Without one: docs/runbook.md#root-unusable",
     ):
         node.module.ping(str(socket))
     assert node.module.health(str(socket))["ok"] is False
