@@ -126,6 +126,15 @@ def test_a_new_host_does_not_take_the_clients_from_a_grant_that_is_in_use(site):
         assert site.can("nova", OLD, "CREATE TABLE nova.t (a INT)")
 
 
+def test_a_smaller_grant_does_not_hide_a_pattern_that_is_in_use(site):
+    site.deploy(nova=nova())
+    site.sql("CREATE TABLE nova_api.t (a INT); GRANT ALL ON nova_api.* TO nova")
+    smaller = {"password": OLD, "grants": {"nova": "ALL", "nova_api": "SELECT"}}
+    with site.login("nova", OLD):
+        assert site.run_with(nova=smaller)["result"] is False
+        assert site.can("nova", OLD, "DELETE FROM nova_api.t")
+
+
 def test_a_password_stays_while_a_cell_holds_it(site):
     site.deploy(nova=nova())
     site.sql(CELLS)

@@ -186,6 +186,9 @@ def _for_named(facts: Facts, wanted: Account, is_marked: bool, has_word: bool) -
         allowed = [one for one in allowed if one.does is not Does.PASSWORD]
     if in_cells or is_restricted:
         allowed = [one for one in allowed if one.account.methods and not (new and one.does in _CLOSING)]
+    if is_restricted:
+        # The server goes by one grant alone, the most specific. A smaller one would hide that which is held back.
+        allowed = [one for one in allowed if one.does is not Does.GRANT or one.new == [db_sql.ALL]]
     defining = [one for one in allowed if one.does is Does.DROP and str(one.account) in facts.definers]
     held_back += [*in_cells, *(_is_definer(one.account, wanted) for one in defining)]
     return Access([one for one in allowed if one not in defining], held_back)
