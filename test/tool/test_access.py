@@ -165,6 +165,17 @@ def test_an_administrator_makes_accounts_that_stay_and_without_one_they_are_name
     assert site.can("heat", OLD)
 
 
+@pytest.mark.parametrize("site", ["trixie"], indirect=True)
+def test_a_way_in_for_the_nodes_other_users_is_named(site):
+    site.sql(
+        "SET PASSWORD FOR root@localhost = PASSWORD(''); CREATE USER nobody@localhost IDENTIFIED VIA unix_socket"
+    )
+    stray, root = site.deploy(nova=nova())["warnings"]
+    assert "nobody@localhost is not in the pillar" in stray and "root@localhost needs no password" in root
+    site.sql(root.split("`")[1])
+    assert "warnings" not in site.deploy(nova=nova(), more={"other_accounts": ["nobody"]})
+
+
 def test_verify_tries_a_trigger_and_leaves_nothing(site):
     script = f"""import sys; sys.path[:0] = ['/mnt/_utils']
 from hadb_core import process

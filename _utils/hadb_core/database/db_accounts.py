@@ -158,9 +158,8 @@ class Held:
 
     @property
     def is_local(self) -> bool:
-        """Whether it is one of the packages', or needs a login on the node. MariaDB's installer stores ``invalid``."""
-        by_socket = all(one.plugin in BY_SOCKET or one.stored == b"invalid" for one in self.methods)
-        return self.host == db_hosts.LOCAL and (self.name in SYSTEM or by_socket)
+        """Whether it is one of the packages'."""
+        return self.host == db_hosts.LOCAL and self.name in SYSTEM
 
     def accepts(self, password: str) -> bool:
         """Return whether it has this password."""

@@ -52,8 +52,10 @@ def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
     for one in accounts:
         if one.needs_no_password and one not in kept[PILLAR]:
             mend = f"DROP USER {one.sql}" if not one.is_local else f"ALTER USER {one.sql} ACCOUNT LOCK"
-            if (one.name, one.host) != ("root", db_hosts.LOCAL):
-                yield fault(f"account {one} needs no password", f"give it one, or run `{mend}`")
+            # Only MariaDB has an empty password beside the socket, and a root without the socket is `root-unusable`.
+            if (one.name, one.host) == ("root", db_hosts.LOCAL):
+                mend = f"ALTER USER {one.sql} IDENTIFIED VIA unix_socket"
+            yield fault(f"account {one} needs no password", f"give it one, or run `{mend}`")
         elif one in kept[UNKNOWN] and one.name not in target.close:
             by_hand = one.name in db_accounts.SYSTEM or not one.name.isidentifier()
             lock = (
