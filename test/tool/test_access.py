@@ -176,6 +176,17 @@ def test_a_way_in_for_the_nodes_other_users_is_named(site):
     assert "warnings" not in site.deploy(nova=nova(), more={"other_accounts": ["nobody"]})
 
 
+@pytest.mark.parametrize("site", ["trixie"], indirect=True)
+def test_a_root_that_was_made_anew_can_still_add_an_account(site):
+    site.deploy(nova=nova())
+    site.sql(
+        "CREATE OR REPLACE USER root@localhost IDENTIFIED VIA unix_socket;"
+        "GRANT ALL ON *.* TO root@localhost WITH GRANT OPTION"
+    )
+    site.deploy(nova=nova(NEW), heat=nova())
+    assert site.can("nova", NEW) and site.can("heat", OLD)
+
+
 def test_verify_tries_a_trigger_and_leaves_nothing(site):
     script = f"""import sys; sys.path[:0] = ['/mnt/_utils']
 from hadb_core import process

@@ -130,6 +130,7 @@ def plan(facts: Facts, target: Wanted, former: Collection[str] = ()) -> Access:
             changes += (_marking(one) for one in its.accounts if one.methods and name not in marked)
         changes += decided.changes
         held_back += decided.held_back
+    changes += _for_root(facts)
     return Access(sorted(changes, key=lambda one: list(Does).index(one.does)), held_back)
 
 
@@ -163,6 +164,15 @@ def _of_the_server(facts: Facts) -> Iterator[Change]:
     # MySQL's roles are locked accounts without a password.
     if facts.mark.methods and not facts.mark.is_locked:
         yield locking(facts.mark)
+
+
+def _for_root(facts: Facts) -> Iterator[Change]:
+    """Yield what lets root grant the mark again. It loses that right when it is made anew, and no GRANT restores it."""
+    if facts.flavour == "mariadb" and any(one.is_marked for one in facts.accounts):
+        for one in facts.accounts:
+            if (one.name, one.host) == ("root", db_hosts.LOCAL) and not one.gives_mark:
+                sql = f"INSERT INTO mysql.roles_mapping VALUES ('localhost', 'root', '{MARK}', 'Y');\nFLUSH PRIVILEGES;\n"
+                yield Change(Does.CLEAR, one, f"role {MARK} of {one}", None, "granted", sql)
 
 
 def _for_named(facts: Facts, wanted: Account, is_marked: bool, has_word: bool) -> Access:

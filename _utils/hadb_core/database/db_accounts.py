@@ -118,6 +118,8 @@ class Held:
 
     tls
         The server's ``ssl_type``: ``""``, ``ANY``, ``X509`` or ``SPECIFIED``.
+    gives_mark
+        It is root, and has the role :data:`MARK`. MariaDB lets it grant that only then.
     grants
         By what they are on, as GRANT has it.
     roles, proxies
@@ -131,6 +133,7 @@ class Held:
     is_locked: bool = False
     is_expired: bool = False
     is_marked: bool = False
+    gives_mark: bool = False
     grants: dict[str, Grant] = field(default_factory=dict)
     roles: set[tuple[str, str | None]] = field(default_factory=set)
     proxies: set[tuple[str, str]] = field(default_factory=set)
@@ -295,7 +298,7 @@ def _held(flavour: str, name: str, host: str, rows: Iterable[Mapping[str, Any]])
             account.proxies.add((row["for"], row["of"]))
         elif row["role"] == MARK:
             # MariaDB gives a role to whoever creates it.
-            account.is_marked = name != "root"
+            account.is_marked, account.gives_mark = name != "root", name == "root"
         else:
             account.roles.add((row["role"], row["of"]))
     return account
