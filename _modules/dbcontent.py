@@ -12,6 +12,7 @@ from hadb_core import arguments
 from hadb_core.database import db_accounts, db_audit, db_facts
 from hadb_core.effects import db_client, db_contents
 from hadb_core.errors import Refused
+from hadb_core.findings import Finding
 from hadb_core.pillar import access as pillar_access
 
 __virtualname__ = "dbcontent"
@@ -99,13 +100,14 @@ def access(apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, An
     if not db_client.ping(run_all, server.socket):
         raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
     target = pillar_access.wanted(database, __pillar__)
+    found: list[Finding] = []
     if close:
-        target = pillar_access.closing(
-            target, close, db_contents.accounts(run_all, server.socket, server.flavour)
-        )
+        facts = server.read()[1]
+        target = pillar_access.closing(target, close, facts.accounts)
+        found += db_audit.spared(facts, target)
     done = server.converge(database["datadir"], target, test=not apply)
     survey = server.survey(target)
-    found = server.findings(survey, [vip["address"] for vip in document["vips"].values()])
+    found += server.findings(survey, [vip["address"] for vip in document["vips"].values()])
     return {
         "accounts": db_audit.listing(survey.facts.accounts, target),
         "changes": done["changes"],

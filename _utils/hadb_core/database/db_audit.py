@@ -105,6 +105,16 @@ def stale_cells(facts: Facts, target: Wanted, addresses: Collection[str]) -> Ite
             yield fault(found, f"run {cell.remedy} and restart Nova's services")
 
 
+def spared(facts: Facts, target: Wanted) -> Iterator[Finding]:
+    """Yield the accounts in ``close`` none of whose sessions would end: an earlier run may have set the new password."""
+    ending = {one.name for change in db_access.plan(facts, target).changes for one in change.cuts or ()}
+    for name in sorted(target.close & {one.name for one in facts.sessions} - ending):
+        yield fault(
+            f"the sessions of {name} stay open, since this run takes nothing from them",
+            "if some may have logged in with a leaked password, write another new one and run this again",
+        )
+
+
 def undone(changes: Iterable[db_access.Change]) -> Iterator[Finding]:
     """Yield what a run would change of anybody's access."""
     for one in changes:

@@ -178,6 +178,13 @@ def test_the_word_is_only_for_an_account_that_hadb_may_close(said):
         access.closing(wanted(["report"]), said, there)
 
 
+def test_a_word_that_comes_after_the_new_password_says_that_it_ends_no_session():
+    facts = Facts("mariadb", [held()], [Session(1, "nova", "10.0.0.1")])
+    (told,) = db_audit.spared(facts, wanted(close=["nova"], nova={"password": "old"}))
+    assert "sessions of nova stay open" in told.found
+    assert not list(db_audit.spared(facts, wanted(close=["nova"], nova={"password": "new"})))
+
+
 def test_a_missing_password_is_named_and_no_password_is_shown():
     with pytest.raises(Invalid, match="accounts:nova:password"):
         wanted(nova={})
