@@ -37,12 +37,14 @@ class Admission:
         self._run_all, self._target, self._addresses = run_all, target, addresses
         self._allow_damaged = allow_damaged
         self._live: list[Held] = []
+        self._in_use: set[str] = set()
         held_back = []
         # A restore is also the way out of damaged grant tables.
         with contextlib.suppress(HadbError):
             if db_client.ping(run_all, socket):
                 survey = db_contents.Server(run_all, socket, trial.flavour()).survey(target)
                 self._live, held_back = list(survey.facts.accounts), survey.access.held_back
+                self._in_use = {one.name for one in survey.facts.sessions}
         if held_back:
             found = "; ".join(one.found for one in held_back)
             raise Refused(f"the data would get the pillar's access, but {found}", held_back[0].remedy)
@@ -76,7 +78,8 @@ class Admission:
         facts = server.read()[1]
         # What the live server has allowed needs no second check, and this one has no TLS and no clients.
         accounts = tuple(replace(one, examples=()) for one in self._target.accounts)
-        target = replace(self._target, accounts=accounts)
+        working = db_audit.working(facts.accounts, self._live, self._in_use, self._target)
+        target = replace(self._target, accounts=accounts, others=self._target.others | working)
         former = {one.name for one in self._live if one.is_marked}
         access = db_access.plan(
             db_access.Facts(facts.flavour, facts.accounts, mark=facts.mark), target, former

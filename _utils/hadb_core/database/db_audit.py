@@ -40,6 +40,18 @@ def keepers(accounts: Sequence[Held], target: Wanted) -> dict[str, list[Held]]:
     return found
 
 
+def working(
+    restored: Sequence[Held], live: Sequence[Held], in_use: Collection[str], target: Wanted
+) -> set[str]:
+    """Return the names that a restore must not lock: not the pillar's, in use, and with no other host or password than now."""
+    kept = keepers(live, target)
+    theirs = [one for one in (*kept[ADMINISTRATOR], *kept[UNKNOWN]) if one.name not in target.close]
+    logins = {(str(one), one.methods) for one in theirs}
+    opened = (one for one in restored if one.methods and not (one.is_locked or one.is_local))
+    revived = {one.name for one in opened if (str(one), one.methods) not in logins}
+    return {one.name for one in theirs if one.name in in_use} - revived
+
+
 def listing(accounts: Sequence[Held], target: Wanted) -> dict[str, dict[str, str]]:
     """Return what each account may do, by who answers for it."""
     kept = keepers(accounts, target)

@@ -185,6 +185,17 @@ def test_a_word_that_comes_after_the_new_password_says_that_it_ends_no_session()
     assert not list(db_audit.spared(facts, wanted(close=["nova"], nova={"password": "new"})))
 
 
+def test_a_restore_locks_no_account_whose_clients_would_go_on_working():
+    live = [held(name) for name in ("nova", "keystone", "heat", "idle", "leaked", "wider")]
+    restored = [
+        held(), held("keystone", grants={"`a`.*": Grant("a", {"SELECT"})}), held("heat", is_marked=True), held("idle"),
+        held("leaked", password="before"), held("wider"), held("wider", "10.%"),
+    ]  # fmt: skip
+    in_use = {one.name for one in live} - {"idle"}
+    assert db_audit.working(restored, live, in_use, wanted()) == {"keystone", "heat"}
+    assert db_audit.working(restored, live, in_use, wanted(close=["heat"])) == {"keystone"}
+
+
 def test_a_missing_password_is_named_and_no_password_is_shown():
     with pytest.raises(Invalid, match="accounts:nova:password"):
         wanted(nova={})
