@@ -167,11 +167,12 @@ def _of_the_server(facts: Facts) -> Iterator[Change]:
 
 
 def _for_root(facts: Facts) -> Iterator[Change]:
-    """Yield what lets root grant the mark again. It loses that right when it is made anew, and no GRANT restores it."""
+    """Yield what lets root grant the mark again. A root that is made anew lacks that, and no GRANT gives it."""
     if facts.flavour == "mariadb" and any(one.is_marked for one in facts.accounts):
         for one in facts.accounts:
             if (one.name, one.host) == ("root", db_hosts.LOCAL) and not one.gives_mark:
-                sql = f"INSERT INTO mysql.roles_mapping VALUES ('localhost', 'root', '{MARK}', 'Y');\nFLUSH PRIVILEGES;\n"
+                row = f"'localhost', 'root', '{MARK}', 'Y'"
+                sql = f"INSERT INTO mysql.roles_mapping VALUES ({row});\nFLUSH PRIVILEGES;\n"
                 yield Change(Does.CLEAR, one, f"role {MARK} of {one}", None, "granted", sql)
 
 

@@ -43,7 +43,7 @@ def keepers(accounts: Sequence[Held], target: Wanted) -> dict[str, list[Held]]:
 def working(
     restored: Sequence[Held], live: Sequence[Held], in_use: Collection[str], target: Wanted
 ) -> set[str]:
-    """Return the names that a restore must not lock: not the pillar's, in use, and with no other host or password than now."""
+    """Return the names that a restore leaves open: not the pillar's, in use, and with no other host or password."""
     kept = keepers(live, target)
     theirs = [one for one in (*kept[ADMINISTRATOR], *kept[UNKNOWN]) if one.name not in target.close]
     logins = {(str(one), one.methods) for one in theirs}
@@ -118,7 +118,7 @@ def stale_cells(facts: Facts, target: Wanted, addresses: Collection[str]) -> Ite
 
 
 def spared(facts: Facts, target: Wanted) -> Iterator[Finding]:
-    """Yield the accounts in ``close`` none of whose sessions would end: an earlier run may have set the new password."""
+    """Yield the accounts in ``close`` whose sessions all stay: an earlier run may have set the new password."""
     ending = {one.name for change in db_access.plan(facts, target).changes for one in change.cuts or ()}
     for name in sorted(target.close & {one.name for one in facts.sessions} - ending):
         yield fault(
