@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from hadb_core.database import db_access, db_accounts, db_hosts, db_sql
+from hadb_core.database import db_access, db_accounts, db_hosts, db_password, db_sql
 from hadb_core.database.db_access import Facts, fault
 from hadb_core.database.db_accounts import Held
 from hadb_core.database.db_content import OTHERS, Wanted
-from hadb_core.findings import Finding, finding
+from hadb_core.findings import Finding, finding, first_few
 
 PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
     "pillar",
@@ -17,6 +17,7 @@ PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
     "unknown",
     "locked",
 )
+_BY_SOCKET_ONLY = frozenset(("root", "mysql"))
 _NAMELESS = "DELETE FROM mysql.db WHERE User = ''; FLUSH PRIVILEGES"
 
 
@@ -68,6 +69,11 @@ def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
             if (one.name, one.host) == ("root", db_hosts.LOCAL):
                 mend = f"ALTER USER {one.sql} IDENTIFIED VIA unix_socket"
             yield fault(f"account {one} needs no password", f"give it one, or run `{mend}`")
+        elif one.is_local and one.name in _BY_SOCKET_ONLY - target.others and _has_password(one):
+            yield fault(
+                f"account {one} has a password, of which the pillar says nothing",
+                f"run `ALTER USER {one.sql} IDENTIFIED VIA unix_socket`, or list it in {OTHERS}",
+            )
         elif one in kept[UNKNOWN] and one.name not in target.close:
             by_hand = one.name in db_accounts.SYSTEM or not one.name.isidentifier()
             lock = (
@@ -106,6 +112,16 @@ def root(accounts: Iterable[Held]) -> Iterator[Finding]:
         )
 
 
+def in_memory_only(facts: Facts, target: Wanted) -> Iterator[Finding]:
+    """Yield others' accounts in use that would lose access when the server reads its tables, as before any change."""
+    in_use = {one.name for one in facts.sessions} - {one.name for one in target.accounts} - target.close
+    if losing := [one for one in facts.unflushed if one.name in in_use]:
+        yield fault(
+            f"the grant tables lack access that open sessions use, and the next start ends it: {first_few(losing)}",
+            "restore those tables; or run `FLUSH PRIVILEGES` to end it now, and then give it anew",
+        )
+
+
 def stale_cells(facts: Facts, target: Wanted, addresses: Collection[str]) -> Iterator[Finding]:
     """Yield the cells that this server would refuse. ``addresses`` are its own; a cell may be on another server."""
     passwords = {one.name: one.passwords.values() for one in target.accounts}
@@ -132,6 +148,14 @@ def undone(changes: Iterable[db_access.Change]) -> Iterator[Finding]:
     for one in changes:
         if one.does is not db_access.Does.MARK:
             yield fault(f"not as the pillar says: {one}", "`salt-run hadb.accounts apply=True`")
+
+
+def _has_password(account: Held) -> bool:
+    """Return whether it has one in MariaDB, whose installer stores ``invalid``."""
+    passwords = [
+        one for one in account.methods if one.plugin not in db_accounts.BY_SOCKET and one.stored != b"invalid"
+    ]
+    return bool(passwords) and not account.is_locked and account.plugin != db_password.SHA2
 
 
 def _rights(account: Held) -> str:

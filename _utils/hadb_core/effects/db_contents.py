@@ -77,6 +77,8 @@ class Server:
         databases, facts = self.read()
         for fault in db_audit.root(facts.accounts):
             raise Refused(fault.found, fault.remedy)
+        for fault in db_audit.in_memory_only(facts, target):
+            raise Refused(fault.found, fault.remedy)
         access = db_access.plan(facts, target)
         # That opens every view, so it is asked only where it matters.
         if any(one.does is db_access.Does.DROP for one in access.changes):

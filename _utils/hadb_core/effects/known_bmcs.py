@@ -39,15 +39,14 @@ def write(directory: Path, node: str, known: Known) -> None:
 
 
 def record(node: str, address: str, trust: str) -> None:
-    """Recognise a node's BMC by this from now on."""
+    """Recognise a node's BMC by this from now on. A former address keeps its file: the CIB may still name it."""
     write(DIRECTORY, node, Known(address, trust))
-    forget(node, but=address)
 
 
-def forget(node: str, but: str = "") -> None:
-    """Remove what is on record about a node's BMC, ``but`` for one address."""
+def forget(node: str) -> None:
+    """Remove what is on record about a node's BMC."""
     for file in DIRECTORY.glob("[!.]*"):
-        if file.name != but and files.text(file).startswith(f"{node}\n"):
+        if files.text(file).startswith(f"{node}\n"):
             file.unlink()
 
 

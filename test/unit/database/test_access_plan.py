@@ -156,7 +156,7 @@ def test_a_cell_of_this_server_with_a_lost_password_is_told():
 
 def test_who_the_pillar_does_not_explain():
     accounts = [
-        held(), held("root", "localhost"), held("root", "%"), held("report"), held("heat"), held("bare", password=""),
+        held(), held("mariadb.sys", "localhost"), held("root", "%"), held("report"), held("heat"), held("bare", password=""),
         held("gone", is_locked=True), Held("PUBLIC", "", grants={"`test`.*": Grant("test", {"SELECT"})}),
     ]  # fmt: skip
 
@@ -168,6 +168,21 @@ def test_who_the_pillar_does_not_explain():
     unknown = [f"account {who} is not in the pillar, and can log in" for who in ("root@%", "heat@%")]
     assert told() == [*unknown, *always]
     assert told(tool={"password": "x", "admin": True, "hosts": ["10.0.0.1"]}) == [unknown[0], *always]
+
+
+def test_a_password_of_the_servers_own_accounts_is_told():
+    (told,) = db_audit.unexplained([held("mysql", "localhost")], wanted())
+    assert told.found == "account mysql@localhost has a password, of which the pillar says nothing"
+    assert not list(db_audit.unexplained([held("mysql", "localhost")], wanted(["mysql"])))
+
+
+def test_no_run_flushes_away_the_account_of_a_service_that_is_at_work():
+    facts = Facts(
+        "mariadb", [], [Session(1, "heat", "10.0.0.1")], unflushed=[Held("heat", "%"), Held("idle", "%")]
+    )
+    (told,) = db_audit.in_memory_only(facts, wanted())
+    assert told.found.endswith(": heat@%")
+    assert not list(db_audit.in_memory_only(facts, wanted(close=["heat"])))
 
 
 @pytest.mark.parametrize("said", ["root", "nova@%", "report", "novs", True])

@@ -79,8 +79,8 @@ def test_a_secret_by_its_name_is_shown_below_no_place_of_the_schema(name: str) -
         ("storage:filesystem:options", f"noatime,password={CANARY}"),
         ("pacemaker:properties:stonith-password", CANARY),
         ("database:accounts:nova:password", db_password.native(CANARY)),
-        ("database:accounts:nova:old_password", db_password.sha2(CANARY).decode()),
-        ("database:accounts:nova:password", "0x" + db_password.sha2(CANARY).hex()),
+        ("database:accounts:nova:old_password", db_password.sha2(CANARY, b"s" * 20).decode()),
+        ("database:accounts:nova:password", "0x" + db_password.sha2(CANARY, b"s" * 20).hex()),
     ],
 )
 def test_it_is_refused_with_a_remedy_that_passes(place: str, value: str) -> None:
