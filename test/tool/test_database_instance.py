@@ -141,7 +141,7 @@ def test_contents_are_completed_while_the_server_runs(instance: Node) -> None:
     before = _servers(instance)
     predicted = _content(instance, test=True)
     done = _content(instance)
-    assert done["result"] and done["changes"] == predicted["changes"] and len(done["changes"]) == 11
+    assert done["result"] and done["changes"] == predicted["changes"] and len(done["changes"]) == 13
     assert _content(instance)["changes"] == {}
     assert _servers(instance) == before
     assert instance.call("dbcontent.grants", instance.flavour)["nova@localhost"] == {
@@ -176,7 +176,7 @@ def test_extra_databases_and_accounts_are_left_alone(instance: Node) -> None:
         "CREATE DATABASE precious; CREATE USER 'other'@'%'; GRANT SELECT ON precious.* TO 'nova'@'%';"
     )
     done = _content(instance)
-    assert list(done["changes"]) == ["grant of nova@% on precious"] and "other@%" in done["warnings"][0]
+    assert list(done["changes"]) == ["grant of nova@% on precious.*"] and "other@%" in done["warnings"][0]
     assert instance.call("dbcontent.accounts", instance.flavour)["other@%"]["open"]
     assert "precious" in instance.call("dbcontent.databases", instance.flavour)
 
@@ -234,7 +234,7 @@ def test_every_privilege_that_the_pillar_may_name_is_seen(instance: Node) -> Non
         ),
     }
     wanted = {"hosts": ["localhost"], "grants": grants}
-    for changes in (3, 0):
+    for changes in (4, 0):
         done = _content(instance, presets=[], accounts={"exporter": wanted})
         assert (done["result"], len(done["changes"])) == (True, changes), done["comment"]
 
