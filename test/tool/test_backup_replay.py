@@ -458,6 +458,16 @@ def test_a_replay_passes_edits_of_the_grant_rows_that_an_earlier_restore_has_mad
     assert site.call("dbcontent.grants", site.flavour)["nova@%"] == {"shop": ["SELECT"]}
 
 
+@mariadb
+def test_an_undo_sets_a_password_of_ed25519(site):
+    site.restart(plugin_load_add=["auth_ed25519"])
+    site.restore(name=site.backup())
+    nova = {"password": "the-pillars-one", "plugin": "ed25519"}
+    site.pillar = {"hadb": {"database": {"accounts": {"nova": nova}}}}
+    site.call("dbbackup.undo", PLACE)
+    assert site.call("dbcontent.accounts")["nova@%"]["plugin"] == "ed25519"
+
+
 @any_server
 def test_a_restore_does_not_unlock_an_account_of_the_administrator(site):
     site.query("CREATE USER old IDENTIFIED BY 'a-leaked-one'")

@@ -230,7 +230,9 @@ def _launch(run_all: RunAll, directory: str, datadir: Path, settings: str, optio
         *options,
     ]
     Path(directory).mkdir(mode=0o700, exist_ok=True)
-    files.replace(f"{directory}/my.cnf", settings, mode=0o600)
+    # MariaDB reads it again for INSTALL PLUGIN, by then as its own account, whose group has the directory.
+    place = Path(directory).stat()
+    files.replace(f"{directory}/my.cnf", settings, mode=db_config.MODE, owner=(place.st_uid, place.st_gid))
     private = PrivateServer(directory)
     # Where memory runs out, the kernel takes this server and not the live one.
     private.start(run_all, [str(LIFETIME)], ["choom", "-n", "1000", "--", *server])
