@@ -103,7 +103,7 @@ def connect(site: Site, login: Login) -> pymysql.Connection | None:
     try:
         return pymysql.connect(
             user=login.name, password=login.password.encode(), autocommit=True, read_timeout=60,
-            auth_plugin_map={"client_ed25519": _Ed25519}, **way,
+            auth_plugin_map={"client_ed25519": Ed25519}, **way,
         )  # fmt: skip
     except pymysql.OperationalError as error:
         if error.args[0] not in _KEPT_OUT:
@@ -169,8 +169,8 @@ def _may(session: pymysql.Connection, statement: str) -> bool:
     return True
 
 
-class _Ed25519:
-    """MariaDB's login by signature, for which PyMySQL would need PyNaCl. The server asks once for each password."""
+class Ed25519:
+    """MariaDB's login by signature, for which PyMySQL would need PyNaCl. Like PyMySQL, it answers once."""
 
     _ORDER = 2**252 + 27742317777372353535851937790883648493
     _BASE = b"\x58" + b"\x66" * 31
@@ -179,13 +179,8 @@ class _Ed25519:
         self._connection = connection
 
     def authenticate(self, packet: Any) -> Any:
-        while True:
-            self._connection.write_packet(self._signed(packet.read_all()))
-            packet = self._connection._read_packet()
-            if not packet.is_auth_switch_request():
-                return packet
-            packet.read_uint8()
-            assert packet.read_string() == b"client_ed25519"
+        self._connection.write_packet(self._signed(packet.read_all()))
+        return self._connection._read_packet()
 
     def _signed(self, challenge: bytes) -> bytes:
         """RFC 8032, 5.1.6, with 1 as the nonce. It is valid only if hadb's public key is that of the password."""

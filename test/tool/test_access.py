@@ -8,6 +8,7 @@ import subprocess
 
 import pymysql
 import pytest
+from access_logins import Ed25519
 from database_chroot import Node, small
 
 from documents import ROOT
@@ -36,7 +37,12 @@ class Site(Node):
 
     def login(self, name, password, source="127.0.0.1"):
         return pymysql.connect(
-            host="127.0.0.1", port=self.port, user=name, password=password, bind_address=source
+            host="127.0.0.1",
+            port=self.port,
+            user=name,
+            password=password,
+            bind_address=source,
+            auth_plugin_map={"client_ed25519": Ed25519},
         )
 
     def can(self, name, password, sql="DO 0", source="127.0.0.1"):
@@ -147,6 +153,16 @@ def test_a_password_stays_while_a_cell_holds_it(site):
     )
     site.deploy(nova=nova(NEW))
     assert site.can("nova", NEW) and not site.can("nova", OLD)
+
+
+@pytest.mark.parametrize("site", SUITES[:2], indirect=True)
+def test_pymysql_logs_in_with_both_passwords_of_an_ed25519_account(site):
+    site.deploy(nova=nova(plugin="ed25519"))
+    site.deploy(nova=nova(NEW, old_password=OLD))
+    assert site.can("nova", OLD) and site.can("nova", NEW) and not site.can("nova", "third")
+    site.deploy(nova=nova(NEW))
+    assert site.can("nova", NEW) and not site.can("nova", OLD)
+    assert site.call("dbcontent.accounts")["nova@%"]["plugin"] == "ed25519"
 
 
 def test_an_administrator_makes_accounts_that_stay_and_without_one_they_are_named(site):

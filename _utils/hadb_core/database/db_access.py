@@ -248,11 +248,11 @@ def _alignment(facts: Facts, wanted: Account, there: Held) -> Iterator[Change]:
     plugin = wanted.plugin or (there.plugin if there.plugin == db_password.ED25519 else "")
     is_other_plugin = bool(plugin) and plugin != there.plugin
     if not there.methods:
-        stored = (db_password.stored(flavour, one, plugin) for one in passwords)
+        stored = _stored(flavour, plugin, passwords)
         sql = db_sql.create_account(flavour, who, *stored, plugin=plugin)
         yield Change(Does.CREATE, there, f"account {there}", None, "present", sql)
     elif (is_other := not _has_only(there, passwords)) or is_other_plugin or there.is_expired:
-        stored = (db_password.stored(flavour, one, plugin) for one in passwords)
+        stored = _stored(flavour, plugin, passwords)
         sql = db_sql.alter_account(flavour, who, *stored, plugin=plugin)
         if is_other or there.is_expired:
             old = "not as in the pillar" if is_other else "expired"
@@ -354,7 +354,18 @@ def _drops_password(change: Change, wanted: Account) -> bool:
     )
 
 
+def _stored(flavour: str, plugin: str, passwords: Sequence[str]) -> list[bytes]:
+    first, *before = passwords
+    return [db_password.stored(flavour, first, plugin), *(db_password.stored(flavour, one) for one in before)]
+
+
 def _has_only(there: Held, passwords: Sequence[str]) -> bool:
+    if there.plugin == db_password.ED25519:
+        stored, *before = _stored("mariadb", there.plugin, passwords)
+        return there.methods == (
+            *((db_password.NATIVE, one) for one in before),
+            (db_password.ED25519, stored),
+        )
     is_uniform = all(one.plugin == there.plugin for one in there.methods)
     return is_uniform and db_password.all_match(
         there.plugin, [one.stored for one in there.methods], passwords

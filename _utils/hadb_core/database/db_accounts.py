@@ -150,8 +150,9 @@ class Held:
 
     @property
     def plugin(self) -> str:
-        """That of its first way to log in."""
-        return self.methods[0].plugin if self.methods else ""
+        """The one by which its newest password is checked: the last that is not the socket's."""
+        plugins = [one.plugin for one in self.methods]
+        return next((one for one in reversed(plugins) if one not in BY_SOCKET), "".join(plugins[:1]))
 
     @property
     def needs_no_password(self) -> bool:
@@ -309,10 +310,11 @@ def _methods(row: Mapping[str, Any]) -> tuple[Method, ...]:
     if row.get("second"):
         return first, Method(first.plugin, bytes.fromhex(row["second"]))
     also = json.loads(row["also"]) if isinstance(row.get("also"), str) else row.get("also") or ()
-    # In MariaDB's list an empty entry stands for the first method.
-    return first, *(
-        Method(one["plugin"], one.get("authentication_string", "").encode()) for one in also if one
-    )
+    # In MariaDB's list an empty entry stands for that method.
+    listed = [
+        Method(one["plugin"], one.get("authentication_string", "").encode()) if one else first for one in also
+    ]
+    return tuple(listed) or (first,)
 
 
 def _privilege(word: str) -> str:

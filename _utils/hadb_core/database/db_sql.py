@@ -155,7 +155,7 @@ def create_account(flavour: str, who: str, stored: bytes, *before: bytes, plugin
     stored, before
         The stored form of its password (see :mod:`hadb_core.database.db_password`), and of the one before where that also lets in.
     plugin
-        That they are of; by default the server's usual one.
+        That the first is of; by default the server's usual one, as the one before always is.
     """
     return _let_in("CREATE", flavour, who, plugin, stored, *before)
 
@@ -167,7 +167,9 @@ def alter_account(flavour: str, who: str, stored: bytes, *before: bytes, plugin:
 
 def _let_in(verb: str, flavour: str, who: str, plugin: str, stored: bytes, *before: bytes) -> str:
     if flavour != "mysql":
-        ways = (f"{plugin or db_password.NATIVE} USING {text(one.decode())}" for one in (stored, *before))
+        # In this order a client is asked to change its plugin once at most. PyMySQL refuses a second time.
+        methods = [*((db_password.NATIVE, one) for one in before), (plugin or db_password.NATIVE, stored)]
+        ways = (f"{name} USING {text(one.decode())}" for name, one in methods)
         install = _INSTALL_ED25519 if plugin == db_password.ED25519 else ""
         return f"{install}{verb} USER {who} IDENTIFIED VIA {' OR '.join(ways)};\n"
     # The one before is that which the account has when it gets the new one.
