@@ -16,19 +16,24 @@ PLACES = """SELECT JSON_OBJECT('kind', 'cells', 'database', TABLE_SCHEMA) FROM i
  AND TABLE_SCHEMA NOT LIKE 'hadb\\_kept\\_%' AND TABLE_SCHEMA NOT LIKE '~hadb%';
 """
 # As SQLAlchemy reads it. `urlsplit` would end a password at a / or a #.
-_URL = re.compile(r"[^:/]+://([^:/]*):([^@]*)@(\[[^\]]*\]|[^:/?]*)[^/?]*/?([^?]*)")
-_TEMPLATE = "{scheme}://{username}:{password}@{hostname}/%s?{query}"
+_URL = re.compile(r"[^:/]+://([^:/]*):([^@]*)@((\[[^\]]*\]|[^:/?]*)[^?]*)")
+# The cell keeps its own address: Nova's {hostname} has no port, and no brackets around an IPv6 address.
+_TEMPLATE = "{scheme}://{username}:{password}@%s?{query}"
 
 
 @dataclass(frozen=True)
 class Cell:
-    """A cell whose URL has a password in it. ``user`` and ``host`` may be placeholders, such as ``{username}``."""
+    """A cell whose URL has a password in it. ``user`` and ``host`` may be placeholders, such as ``{username}``.
+
+    place
+        Host, port and database, as the URL has them.
+    """
 
     table: str
     uuid: str
     user: str
     host: str
-    database: str
+    place: str
     password: str = field(repr=False)
 
     def __str__(self) -> str:
@@ -39,7 +44,7 @@ class Cell:
         """The command after which Nova takes the password from ``nova.conf``."""
         # Without a transport URL, nova-manage gives the cell that of nova.conf.
         transport = " --transport-url none:///" if not self.uuid.strip("0-") else ""
-        url = _TEMPLATE % self.database
+        url = _TEMPLATE % self.place
         return f"`nova-manage cell_v2 update_cell --cell_uuid {self.uuid}{transport} --database_connection '{url}'`"
 
 
@@ -57,4 +62,4 @@ def with_passwords(rows: Iterable[Mapping[str, Any]]) -> Iterator[Cell]:
     for row in rows:
         if (url := _URL.match(row["url"] or "")) and url[2] != "{password}":
             table = f"{row['database']}.cell_mappings"
-            yield Cell(table, str(row["uuid"]), unquote(url[1]), url[3].strip("[]"), url[4], unquote(url[2]))
+            yield Cell(table, str(row["uuid"]), unquote(url[1]), url[4].strip("[]"), url[3], unquote(url[2]))
