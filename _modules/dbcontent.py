@@ -92,7 +92,8 @@ def access(apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, An
 
         salt db1 dbcontent.access
     """
-    if faults := __salt__["hadb.faults"]():
+    faults = __salt__["hadb.faults"]()
+    if faults:
         raise Refused("\n".join(faults))
     document = __salt__["hadb.document"]()
     database, run_all = document["database"], __salt__["cmd.run_all"]

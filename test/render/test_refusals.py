@@ -23,8 +23,9 @@ from hadb_core.errors import Refused
 SYNC = f"does not have the modules of hadb {VERSION} yet, so nothing was changed: `salt-run hadb.check db1`"
 # A dry run, so that a broken check cannot configure this machine.
 ON_A_NODE = ("test=True", "pillar={hadb: {nodes: {db1: {}}}}")
-# The first only reports; the others hand a failure over to Salt's own `service` states.
-NEVER_REFUSE = {"hadb.node_reported", "hadb_unit.enabled", "hadb_unit.running"}
+# The first only reports, and the second calls no function; the
+# others hand a failure over to Salt's own `service` states.
+NEVER_REFUSE = {"hadb.node_reported", "pacemaker.secrets_present", "hadb_unit.enabled", "hadb_unit.running"}
 
 # An execution module. It runs inside salt-call, because pytest may have imported hadb_core before Salt.
 PROBE = """

@@ -22,6 +22,14 @@ from documents import ROOT, load
 LISTS = sorted((Path(__file__).parent / "released").glob("*.json"))
 reference = support.load("tools/reference.py")
 KINDS = ("functions", "states", "runners")
+# Internal functions, and an argument that has its step in the changelog.
+_OF_CONTENTS = (
+    "account_create account_password complete content database_alter database_create grant password_set"
+)
+GIVEN_UP = {
+    *(f"functions: dbcontent.{name}: it is gone" for name in _OF_CONTENTS.split()),
+    "functions: dbbackup.restore: argument accounts is gone",
+}
 
 
 def broken(old: Sequence[str], function: Callable[..., Any]) -> list[str]:
@@ -51,7 +59,7 @@ def test_every_released_function_can_be_called_as_before(loaded, path) -> None:
         for name, arguments in released[kind].items():
             why = broken(arguments, loaded[kind][name]) if name in loaded[kind] else ["it is gone"]
             found += [f"{kind}: {name}: {one}" for one in why]
-    assert found == []
+    assert set(found) - GIVEN_UP == set()
 
 
 @pytest.mark.parametrize("path", LISTS, ids=lambda path: path.stem)

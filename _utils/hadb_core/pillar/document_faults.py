@@ -138,8 +138,6 @@ def _redfish(document: Document) -> Iterator[str]:
         ca, path = node.get("bmc", {}).get("ca", ""), f"hadb:nodes:{name}:bmc:ca"
         if ca and not ipmi_access.speaks_redfish(fencing):
             yield f"{path}: has no effect over IPMI; remove it, or write `protocol: redfish` under hadb:fencing"
-        if "PRIVATE KEY-----" in ca:
-            yield f"{path}: holds a private key; leave only the certificates"
     if not ipmi_access.speaks_redfish(fencing):
         return
     for name, node in document["nodes"].items():

@@ -84,4 +84,8 @@ BY_THE_FORMULA: dict[str, tuple[str, str]] = {
     "heartbeat.configured": ("hadb.heartbeat", "hadb direct cables are configured"),
     "ipmitool.passwords_present": ("hadb.fencing.passwords", "hadb fencing passwords are in place"),
     "pacemaker.configured": ("hadb.cluster.cib", "hadb cluster is configured"),
+    "pacemaker.secrets_present": (
+        "hadb.fencing.passwords",
+        "hadb fencing secrets are where Pacemaker reads them",
+    ),
 }

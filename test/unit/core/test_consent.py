@@ -21,6 +21,7 @@ RUNNERS = {
 }
 # What makes each runner act. All others only read.
 ACTS = {
+    "accounts": ["apply=True"],
     "adopt": ["db1", "db2", "yes=True"],
     "backup": [],
     "copy": [],
@@ -38,6 +39,7 @@ READS = {
     "corosync.minion_public_key": "key",
     "dbbackup.running": {},
     "hadb.version": GOOD,
+    "saltutil.refresh_pillar": True,
     "pacemaker.adoption": {"goes": ["group g"], "under_way": False, "remarks": []},
     "hadb.adoption": {"refused": [], "changed": [], "kept": ["mount /dbmnt: xfs"], "mounted": ["/dbmnt"]},
 }
@@ -65,7 +67,12 @@ def changes(monkeypatch, tmp_path):
             [["unfit"]],
         ):
             return nodes.cmd(minions, function, **how)
-        raise Read if function.startswith(ONLY_READS) or (how["kwarg"] or {}).get("test") else Changed
+        said = how["kwarg"] or {}
+        raise (
+            Read
+            if function.startswith(ONLY_READS) or said.get("test") or said.get("apply") is False
+            else Changed
+        )
 
     def orchestrate(*_, test=False, **__):
         raise Read if test else Changed

@@ -39,6 +39,6 @@ def test_a_ca_is_text_or_a_file_and_needs_redfish(ca: str) -> None:
 
 
 def test_a_ca_with_its_key_is_refused_without_showing_it() -> None:
-    key = CA.replace("CERTIFICATE", "PRIVATE KEY").replace("MIIB", "secret")
+    key = CA.replace("CERTIFICATE", "PRIVATE KEY").replace("MIIB", "canary")
     faults = document_faults.of_pillar(*layers({"protocol": "redfish"}, ca=CA + key))
-    assert "holds a private key" in faults[0] and "secret" not in "".join(faults)
+    assert "bmc:ca: has a secret" in faults[0] and "canary" not in "".join(faults)

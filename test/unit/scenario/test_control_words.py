@@ -171,7 +171,7 @@ def weakened() -> list[str]:
     server = db_config.Server("mariadb", site["datadir"], site["socket"], site["pid_file"], site["error_log"], "mysql")
     text = db_config.render(server)
     there = text.replace("innodb_flush_log_at_trx_commit = 1", "innodb_flush_log_at_trx_commit = 2")
-    return planned("dbnode.configured", db_config.plan(site["config_file"], there, text))
+    return planned("dbnode.configured", db_config.plan(site["config_file"], there, text, "mysql", is_private=True))
 
 
 def without_system_id() -> list[str]:
