@@ -85,7 +85,10 @@ class Admission:
             db_access.Facts(facts.flavour, facts.accounts, mark=facts.mark), target, former
         )
         kept = db_audit.keepers(facts.accounts, target)
-        differing = {keeper: [one for one in some if one not in self._live] for keeper, some in kept.items()}
+        live = {one.sql: one for one in self._live}
+        differing = {
+            keeper: [one for one in some if one != live.get(one.sql)] for keeper, some in kept.items()
+        }
         # An earlier restore may have locked it, which no binlog shows.
         locked = {str(one) for one in self._live if one.is_locked}
         unlocked = [one for one in differing[db_audit.ADMINISTRATOR] if str(one) in locked]

@@ -61,9 +61,9 @@ def listing(accounts: Sequence[Held], target: Wanted) -> dict[str, dict[str, str
 
 def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
     """Yield the accounts and grants of which an auditor would not learn from the pillar."""
-    kept = keepers(accounts, target)
+    keeper = {one.sql: whose for whose, some in keepers(accounts, target).items() for one in some}
     for one in accounts:
-        if one.needs_no_password and one not in kept[PILLAR]:
+        if one.needs_no_password and keeper.get(one.sql) != PILLAR:
             mend = f"DROP USER {one.sql}" if not one.is_local else f"ALTER USER {one.sql} ACCOUNT LOCK"
             # Only MariaDB has an empty password beside the socket, and a root without the socket is `root-unusable`.
             if (one.name, one.host) == ("root", db_hosts.LOCAL):
@@ -74,7 +74,7 @@ def unexplained(accounts: Sequence[Held], target: Wanted) -> Iterator[Finding]:
                 f"account {one} has a password, of which the pillar says nothing",
                 f"run `ALTER USER {one.sql} IDENTIFIED VIA unix_socket`, or list it in {OTHERS}",
             )
-        elif one in kept[UNKNOWN] and one.name not in target.close:
+        elif keeper.get(one.sql) == UNKNOWN and one.name not in target.close:
             by_hand = one.name in db_accounts.SYSTEM or not one.name.isidentifier()
             lock = (
                 f"ALTER USER {one.sql} ACCOUNT LOCK"
