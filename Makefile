@@ -7,6 +7,7 @@ VENV   := $(CACHE)/venv
 OLD    := $(CACHE)/venv-3006
 NOVA   := $(CACHE)/venv-nova
 OSLO   := $(CACHE)/venv-2023.1
+KOLLA  := $(CACHE)/venv-kolla
 PY     := $(VENV)/bin/python
 LAB    := test/lab/lab
 # Makes targets in sequence, whatever becomes of each, and ends with their times and one verdict.
@@ -48,7 +49,7 @@ test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; a
 
 OLD_PYTHON := $(shell test/old-python)
 
-faults: setup $(NOVA)/.ready $(OSLO)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, in shards of half an hour; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
+faults: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, in shards of half an hour; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
 	$(IMPORTS) $(PY) -m scenario.gate $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SHARDS),--shards '$(SHARDS)') $(if $(DRY_RUN),--dry-run)
 
 lint: style types ## ruff, ShellCheck, salt-lint, yamllint, types and the house rules
@@ -147,7 +148,7 @@ scenario: setup ## in the lab: refusals, an interrupted build, 26 faults and a r
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly'
 
 # The lab's shards in one process, unrecorded: for another SITE, or a choice by PYTEST_ADDOPTS.
-faults-played: setup $(NOVA)/.ready $(OSLO)/.ready
+faults-played: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready
 	HADB_FAULTS=all $(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly or faults'
 
 upgrade: setup ## clusters that earlier releases built get today's formula, and their own again. DISTRO=debian12 SALT=3006.24
@@ -233,6 +234,9 @@ $(NOVA)/.ready: test/requirements-nova.txt
 
 $(OSLO)/.ready: test/requirements-2023.1.txt
 	test/setup-venv $(PYTHON) $(OSLO) -r $<
+
+$(KOLLA)/.ready: test/requirements-kolla.txt
+	test/setup-venv $(PYTHON) $(KOLLA) -r $<
 
 # Without timelib: it needs a compiler, and Salt uses it only to parse dates such as "tomorrow".
 PIN = uv pip compile --quiet --universal --python-version 3.10 --no-emit-package timelib --no-annotate --custom-compile-command 'make pins'

@@ -36,6 +36,7 @@ _MANAGED = {
     "glance": "glance-api.conf",
     "nova": "nova.conf",
 }
+_WORKERS = ("nova-conductor", "nova-scheduler")
 _DATABASES = ("keystone", "placement", "glance", "nova_api", "nova", "nova_cell0")
 # From a chroot, because Debian's package would start a service on this machine.
 _RABBITMQ = """mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && mount -t tmpfs state "$0/tmp" &&
@@ -91,7 +92,7 @@ class Plane:
         self._command(
             "openstack", "env", "no_proxy=*", "OS_COMPUTE_API_VERSION=2.37", *account, f"{NOVA}/openstack"
         )
-        self.type(page.block("The tables", "sh"))
+        self.type(page.block("The tables", "sh", self.lab.pillar["vips"]))
         url = settings.ENDPOINTS["identity"]
         self.type(
             "keystone-manage fernet_setup --keystone-user root --keystone-group root\n"
@@ -127,10 +128,28 @@ class Plane:
         """Restart what has a database with other pools. The computes have none."""
         if pools != self.pools:
             self.pools = pools
-            self.stop(*_APIS, "nova-conductor", "nova-scheduler")
+            self.stop(*_APIS, *_WORKERS)
             settings.write(self.folder, pools, self.lab.pillar["vips"])
             self._start_apis()
             self._start_workers()
+
+    def restart_nova(self) -> None:
+        """Restart Nova's services one by one. As with two controllers, another one serves before each ends."""
+        for name in _WORKERS:
+            old = self._processes.pop(name)
+            # So it ends with the others if its successor does not start.
+            self._processes[f"old {name}"] = old
+            starts = self._starts(name)
+            self._spawn(name, name, "--config-file=nova.conf")
+            self._wait(lambda name=name, starts=starts: self._starts(name) > starts, "Nova's services")
+            os.kill(_children(old.pid)[0], signal.SIGTERM)
+            old.wait(_SECONDS)
+            del self._processes[f"old {name}"]
+        # gunicorn keeps the port, and its old worker finishes the requests that it has.
+        (gunicorn,) = _children(self._processes["compute"].pid)
+        (worker,) = _children(gunicorn)
+        os.kill(gunicorn, signal.SIGHUP)
+        self._wait(lambda: worker not in _children(gunicorn), "the workers of Nova's API")
 
     def stop(self, *names: str) -> None:
         """End some processes, or all."""
@@ -140,7 +159,13 @@ class Plane:
             process.wait()
 
     def _start_apis(self) -> None:
-        how = ("--threads=16", "--timeout=300", "--keep-alive=0", "--no-control-socket")
+        how = (
+            "--threads=16",
+            "--timeout=300",
+            "--graceful-timeout=300",
+            "--keep-alive=0",
+            "--no-control-socket",
+        )
         for kind, application in _APIS.items():
             address = urllib.parse.urlsplit(settings.ENDPOINTS[kind]).netloc
             path = f"--pythonpath={Path(__file__).parents[2]}"
@@ -154,8 +179,15 @@ class Plane:
             )
 
     def _start_workers(self) -> None:
-        for name in ("nova-conductor", "nova-scheduler"):
+        for name in _WORKERS:
             self._spawn(name, name, "--config-file=nova.conf")
+
+    def _starts(self, name: str) -> int:
+        return (
+            (self.folder / f"{name}.log")
+            .read_text(errors="replace")
+            .count(f"Starting {name.removeprefix('nova-')} node")
+        )
 
     def _wait(self, is_ready: Callable[[], object], what: str) -> None:
         def ready() -> object:
@@ -183,6 +215,11 @@ class Plane:
         path = self.folder / "bin" / name
         path.write_text(f'#!/bin/sh\nexec {shlex.join(self.lab.inside(argv))} "$@"\n')
         path.chmod(0o755)
+
+
+def _children(pid: int) -> list[int]:
+    found = subprocess.run(["pgrep", f"--parent={pid}"], capture_output=True, text=True, check=False)
+    return [int(child) for child in found.stdout.split()]
 
 
 @contextlib.contextmanager

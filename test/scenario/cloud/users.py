@@ -79,11 +79,11 @@ class Users:
 
 
 @contextlib.contextmanager
-def working(lab: Lab) -> Iterator[Users]:
+def working(lab: Lab, count: int = USERS) -> Iterator[Users]:
     """Let them work, from their first boot on. At the end each finishes with its server."""
     users = Users()
-    with network.threads(lab, USERS) as threads:
-        work = threads.map(users.work, range(USERS))
+    with network.threads(lab, count) as threads:
+        work = threads.map(users.work, range(count))
         try:
             users.wait_boot()
             # A Keystone that has just started may refuse a request while it loads its policy.
