@@ -120,6 +120,11 @@ _BACKUP_VOLUME = _in(
     "binlogs_give_way_to_a_client_that_rewrites_the_same_rows",
     "the_runbooks_step_gets_a_full_volume_going_again",
 )
+_NOVAS_PASSWORD = _in(
+    "cloud",
+    "the_pages_change_of_novas_password_fails_no_request",
+    "a_password_that_a_cell_stores_is_not_closed",
+)
 _SHARED_MASTER = ("test/orchestration/test_shared_master.py", "test/orchestration/test_edited_pillar.py")
 _MYSQL_8 = ("micromamba --version",)
 _NEWEST = released.COMMITS[-1]
@@ -151,7 +156,8 @@ SHARDS = (
     _built("devices", (*_SBD_DRILLED, *_in("devices"))),
     _built("functions", (*_in("functions"), *_in("reactor"), *_in("monitoring"))),
     _built("nova", (*_in("nova"), *_in("nova_api"))),
-    _built("cloud", _in("cloud")),
+    _built("cloud", _in("cloud"), _NOVAS_PASSWORD),
+    _built("accounts", (*_NOVAS_PASSWORD, *_in("kolla"))),
     _built("backup", _in("backup"), (*_BACKUP_VOLUME, *_FROM_OFF_SITE)),
     _built("backup-volume", _BACKUP_VOLUME),
     _built("growth", _in("growth")),
@@ -163,6 +169,7 @@ SHARDS = (
     Shard(
         "upgrade", (*_upgrades(_NEWEST), *_in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"))
     ),
+    Shard("upgrade-access", _in("upgrade_access"), environment={"SITE": "redfish"}),
     Shard("upgrade-mysql", _upgrades(_NEWEST), environment={"SITE": "mysql84"}, needs=_MYSQL_8),
     Shard("upgrade-older", _upgrades(*released.COMMITS[len(released.BEFORE_1_0) : -1])),
     Shard("upgrade-oldest", _upgrades(*released.BEFORE_1_0)),
