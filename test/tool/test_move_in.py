@@ -70,6 +70,6 @@ def test_nova_moves_in_and_never_asks_the_old_server_again(server, tmp_path):
     assert new.run(["sh", "-ec", f"cd /tmp; {load}"]).stdout == counted
     assert counted.split()[1::2] == ["1", "2"]
     old.stop()
-    controller(NEW, f"CELL={cell}\n{cells}")
+    controller(NEW, f"CELL={cell}\n" + cells.replace("10.20.0.50", NEW))
     listed = controller(NEW, "nova-manage cell_v2 list_cells")
     assert (listed.count(f"@{NEW}/nova"), OLD in listed) == (2, False)
