@@ -80,7 +80,7 @@ class Admission:
         accounts = tuple(replace(one, examples=()) for one in self._target.accounts)
         working = db_audit.working(facts.accounts, self._live, self._in_use, self._target)
         target = replace(self._target, accounts=accounts, others=self._target.others | working)
-        former = {one.name for one in (*accounts, *(there for there in self._live if there.is_marked))}
+        former = {one.name for one in accounts} | {one.name for one in self._live if one.is_marked}
         access = db_access.plan(
             db_access.Facts(facts.flavour, facts.accounts, mark=facts.mark), target, former
         )

@@ -156,7 +156,8 @@ def test_a_cell_of_this_server_with_a_lost_password_is_told():
 
 def test_who_the_pillar_does_not_explain():
     accounts = [
-        held(), held("mariadb.sys", "localhost"), held("root", "%"), held("report"), held("heat"), held("bare", password=""),
+        held(), held("mariadb.sys", "localhost"), held("root", "%"), held("report"), held("heat"),
+        held("bare", password=""),
         held("gone", is_locked=True), Held("PUBLIC", "", grants={"`test`.*": Grant("test", {"SELECT"})}),
     ]  # fmt: skip
 
