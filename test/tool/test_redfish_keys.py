@@ -295,7 +295,11 @@ def test_the_key_follows_a_bmc_to_its_new_address(site: Site) -> None:
         site.assert_refused()
         site.bmcs["db2"].show(site.home / "db2.pem")
         assert (site.findings(), site.fence()) == ([], (0, ""))
-    assert sorted(file.name for file in (site.home / "db1/known").iterdir()) == [ADDRESSES["db1"], SPARE]
+    # Until the CIB has the new address, the fence agent asks at the old one.
+    assert sorted(file.name for file in (site.home / "db1/known").iterdir()) == [
+        *sorted(ADDRESSES.values()),
+        SPARE,
+    ]
 
 
 def test_a_silent_bmc_is_not_taken_for_a_stranger(site: Site) -> None:

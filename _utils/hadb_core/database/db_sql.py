@@ -121,7 +121,9 @@ def grant(who: str, on: str, rights: Iterable[str]) -> str:
 def revoke(who: str, on: str, rights: Iterable[str]) -> str:
     """Return the opposite of :func:`grant`."""
     # One by one: MySQL takes a list of all global privileges for ALL, and revokes those on databases too.
-    return "".join(f"REVOKE {right} ON {on} FROM {who};\n" for right in sorted(rights))
+    # The option last: after it, MySQL would revoke a dynamic privilege from its tables, and keep it in memory.
+    ordered = sorted(rights, key=lambda right: (right == GRANT_OPTION, right))
+    return "".join(f"REVOKE {right} ON {on} FROM {who};\n" for right in ordered)
 
 
 def revoke_role(name: str, host: str, role: str, role_host: str | None) -> str:
