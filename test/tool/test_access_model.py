@@ -119,6 +119,11 @@ class Model:
         words["present"] = self.pillar.accounts.get(name, {}).get("password", "")
         quoted = {key: escape_str(value) for key, value in words.items()}
         self.site.query(*(one.format(who=f"'{name}'@'{host}'", **quoted) for one in statements))
+        if "FLUSH PRIVILEGES" in statements:
+            # That ends a grant which was only in the server's memory.
+            self.meddled = {
+                who: what for who, what in self.meddled.items() if what != "row of a grant deleted, unflushed"
+            }
         self.meddled[name] = kind
 
     def others(self) -> None:
