@@ -131,8 +131,8 @@ def test_a_cell_is_read_as_nova_does():
     found = cells(
         "mysql+pymysql://nova:a/b#%40@[::1]:3306/nova?x=1", "{scheme}://{username}:{password}@h/nova", None
     )
-    assert [(one.user, one.password, one.host, one.database) for one in found] == [
-        ("nova", "a/b#@", "::1", "nova")
+    assert [(one.user, one.password, one.host, one.place) for one in found] == [
+        ("nova", "a/b#@", "::1", "[::1]:3306/nova")
     ]
     assert "a/b" not in repr(found)
 
