@@ -22,13 +22,13 @@ from typing import Any
 
 import salt.utils.path
 
-from hadb_core import arguments
+from hadb_core import arguments, secret_values
 from hadb_core.checks import table
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import CommandFailed, HadbError, Invalid, NotProven, Refused
 from hadb_core.fencing import ipmi_access, ipmi_answers, ipmi_passwords
 from hadb_core.fencing.ipmi_refusal import BUSY, PASSWORD, PRIVILEGE, SILENT, LoginFailed, cause
-from hadb_core.pillar import document, secret_faults
+from hadb_core.pillar import document
 from hadb_core.process import Result, naming_version, run
 
 __virtualname__ = "ipmitool"
@@ -317,7 +317,7 @@ def change_password(address: str, channel: int = 1) -> dict[str, Any]:
     new = {**old, "password": document.secret(__pillar__, key)}
     if new["password"] == old["password"]:
         raise Refused(f"{key} is the password that the BMC has already", "put another one there")
-    if secret_faults.is_example(new["password"]):
+    if secret_values.is_example(new["password"]):
         raise Refused(f"{key} is the example value, which is public", "write a secret of your own")
     known = _read(ipmi_answers.users, old, "-c", "user", "list", str(channel))
     number = ipmi_answers.user_id(known, old["username"])

@@ -6,9 +6,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from hadb_core import secret_values
 from hadb_core.database import db_accounts, db_content
 from hadb_core.errors import Invalid, Refused
-from hadb_core.pillar import document, secret_faults
+from hadb_core.pillar import document
 
 
 def wanted(database: Mapping[str, Any], pillar: Mapping[str, Any]) -> db_content.Wanted:
@@ -27,7 +28,7 @@ def wanted(database: Mapping[str, Any], pillar: Mapping[str, Any]) -> db_content
                 passwords[key] = document.secret(pillar, f"{db_content.ACCOUNTS}:{account.name}:{key}")
             except Invalid as error:
                 faults += error.faults if key == "password" else ()
-        examples = tuple(key for key, one in passwords.items() if secret_faults.is_example(one))
+        examples = tuple(key for key, one in passwords.items() if secret_values.is_example(one))
         accounts.append(replace(account, passwords=passwords, examples=examples))
     if faults:
         raise Invalid(faults)

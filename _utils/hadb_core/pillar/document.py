@@ -145,7 +145,7 @@ def secrets(value: Any, schema: Schema = SCHEMA, path: str = "hadb") -> Iterator
 
 def placeholders(value: Any, in_use: Container[str] = ()) -> list[str]:
     """Return the keys of the secrets that are still as the examples have them, without those that are ``in_use``."""
-    return [key for key, text in secrets(value) if secret_faults.is_example(text) and text not in in_use]
+    return [key for key, text in secrets(value) if secret_values.is_example(text) and text not in in_use]
 
 
 def _is_secret(value: Any, schema: Schema) -> bool:

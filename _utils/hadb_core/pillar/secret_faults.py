@@ -9,7 +9,6 @@ from typing import Any
 from hadb_core import restic_url, secret_values
 from hadb_core.pillar.schema_kinds import Schema
 from hadb_core.pillar.wording import example, fault, holds_secret, line
-from hadb_core.secret_values import is_example as is_example  # noqa: PLC0414
 
 _ENCRYPTED = ("-----BEGIN PGP MESSAGE", "ENC[", "$ANSIBLE_VAULT")
 _ADDRESSES = ("sdb://", "vault://")
