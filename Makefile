@@ -204,6 +204,7 @@ docs: venv ## write the generated pages, then build the manual as a site with se
 	$(PY) tools/reference.py
 	$(PY) tools/pillar_doc.py > docs/pillar.md
 	$(PY) tools/pillar_schema.py > docs/pillar.schema.json
+	$(PY) tools/settings_types.py
 	$(PY) tools/version.py
 	$(FIGURES)
 	$(VENV)/bin/mkdocs build --strict
