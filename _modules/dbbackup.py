@@ -9,28 +9,26 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import arguments, files, notices
-from hadb_core.backup import (
-    archive,
+from hadb_core.backup import job
+from hadb_core.backup.restore import replaced, staging
+from hadb_core.backup.routes import recovery
+from hadb_core.backup.save import archive, making
+from hadb_core.backup.servers import trial
+from hadb_core.backup.store import (
     attempts,
     binlog,
     continuity,
     health,
     instance,
-    job,
-    kept,
-    making,
     manifest,
-    recovery,
-    replaced,
     room,
     settings,
     share,
-    staging,
     timelines,
-    trial,
 )
-from hadb_core.backup.progress import teller
-from hadb_core.backup.settings import CONFIG, DATADIR, SOCKET
+from hadb_core.backup.store.progress import teller
+from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET
+from hadb_core.backup.tables import kept
 from hadb_core.effects import attributes, turn
 from hadb_core.errors import NotReady
 

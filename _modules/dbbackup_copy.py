@@ -4,22 +4,15 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.backup import (
-    fetching,
-    known_repository,
-    manifest,
-    recovery,
-    restic,
-    settings,
-    share,
-    side,
-    staging,
-    timelines,
-    trial,
-)
 from hadb_core.backup import offsite as remote
-from hadb_core.backup.progress import teller
-from hadb_core.backup.settings import CONFIG, DATADIR
+from hadb_core.backup.remote import fetching, known_repository, restic
+from hadb_core.backup.restore import side, staging
+from hadb_core.backup.routes import recovery
+from hadb_core.backup.routes.route import Route
+from hadb_core.backup.servers import trial
+from hadb_core.backup.store import manifest, settings, share, timelines
+from hadb_core.backup.store.progress import teller
+from hadb_core.backup.store.settings import CONFIG, DATADIR
 from hadb_core.effects import db_client, turn
 
 __virtualname__ = "dbbackup"
@@ -71,7 +64,7 @@ def copy(
     able = recovery.of(run_all, directory, datadir, note=False)
     place, warnings = side.ON_NODE, []
 
-    def accept(route: recovery.Route) -> None:
+    def accept(route: Route) -> None:
         nonlocal place, warnings
         backup = able.catalog.directory / route.backup.name
         staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])

@@ -6,35 +6,17 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import arguments, files
-from hadb_core.backup import (
-    admission,
-    archive,
-    catching_up,
-    events,
-    exchange,
-    instance,
-    kept,
-    making,
-    manifest,
-    recovery,
-    replaced,
-    replacement,
-    room,
-    safety,
-    settings,
-    share,
-    single,
-    staging,
-    swap,
-    timelines,
-    transfer,
-    trial,
-    whole,
-)
-from hadb_core.backup.connection import Connection
-from hadb_core.backup.progress import Tell, teller
-from hadb_core.backup.replay import Replay
-from hadb_core.backup.settings import CONFIG, DATADIR, SOCKET
+from hadb_core.backup.restore import admission, catching_up, exchange, replaced, replacement, staging, whole
+from hadb_core.backup.routes import recovery
+from hadb_core.backup.routes.route import Route
+from hadb_core.backup.save import archive, making
+from hadb_core.backup.servers import events, trial
+from hadb_core.backup.servers.connection import Connection
+from hadb_core.backup.servers.replay import Replay
+from hadb_core.backup.store import instance, manifest, room, settings, share, timelines
+from hadb_core.backup.store.progress import Tell, teller
+from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET
+from hadb_core.backup.tables import kept, safety, single, swap, transfer
 from hadb_core.database import db_datadir
 from hadb_core.effects import db_client, db_contents, turn, unfinished
 from hadb_core.errors import HadbError, Refused
@@ -104,7 +86,7 @@ def restore(
     job, admitting = whole.Restore(run_all, able, server, config, tell), _admission(socket, allow_damaged)
     with contextlib.ExitStack() as staged:
 
-        def accept(route: recovery.Route) -> None:
+        def accept(route: Route) -> None:
             staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
             warnings[:] = _consent(tables, replace, test)
             job.refuse_full(route)
@@ -218,7 +200,7 @@ def restore_database(
     job = replacement.Replacement(run_all, socket, databases, place, allow_damaged)
     with contextlib.ExitStack() as exchanging:
 
-        def accept(route: recovery.Route) -> None:
+        def accept(route: Route) -> None:
             backup = route.backup
             staging.refuse_unfit(backup, server["version"])
             # Binlogs may make a database that the backup lacks.
@@ -292,7 +274,7 @@ def _load_safety_dump(
         raise Refused(
             "a dump is tried in a copy of a backup first, and there is none", "`salt-run hadb.backup`"
         )
-    route = recovery.Route(newest, [], newest.timeline, newest.position, newest.copied)
+    route = Route(newest, [], newest.timeline, newest.position, newest.copied)
     copy = _room_for_copy(able, route, config)
     if test:
         job.estimate(dump.path.stat().st_size)
@@ -311,7 +293,7 @@ def _load_safety_dump(
     return {"name": str(dump.path), **done, "warnings": warnings + job.warnings}
 
 
-def _room_for_copy(able: recovery.Recovery, route: recovery.Route, config: str) -> room.Disk:
+def _room_for_copy(able: recovery.Recovery, route: Route, config: str) -> room.Disk:
     """Return the place of a working copy, on the share or on the volume: where there is more room."""
     place, volume = able.catalog.directory, able.volume
     places = making.draft_in(place, volume.filesystem), Path(db_datadir.partial_of(str(volume.datadir)))
@@ -322,7 +304,7 @@ def _room_for_copy(able: recovery.Recovery, route: recovery.Route, config: str) 
 
 @contextlib.contextmanager
 def _working_copy(
-    able: recovery.Recovery, route: recovery.Route, copy: room.Disk, config: str, tell: Tell
+    able: recovery.Recovery, route: Route, copy: room.Disk, config: str, tell: Tell
 ) -> Iterator[Replay]:
     backup = able.catalog.directory / route.backup.name
     tell(f"Opening a working copy of backup {backup.name} ({route.backup.origin})")

@@ -1,7 +1,7 @@
 """Whether a backup or restore is under way, which a move of the database would end."""
 
 from hadb_core import arguments
-from hadb_core.backup import holder
+from hadb_core.backup.store import holder
 from hadb_core.effects import turn
 
 __virtualname__ = "dbbackup"

@@ -19,7 +19,7 @@ import salt.utils.path
 import salt.version
 
 from hadb_core import VERSION, files, notices
-from hadb_core.backup import restic
+from hadb_core.backup.remote import restic
 from hadb_core.checks import fresh
 from hadb_core.database import db_audit, db_config, db_paths, db_settings, db_tls
 from hadb_core.effects import (

@@ -8,7 +8,7 @@ import socket
 import time
 
 from hadb_core import AGENT_STATE, arguments, files
-from hadb_core.backup import holder
+from hadb_core.backup.store import holder
 from hadb_core.checks import fresh, table
 from hadb_core.effects import cluster, journal, preference, turn
 from hadb_core.errors import HadbError, Invalid, Refused

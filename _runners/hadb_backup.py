@@ -5,7 +5,11 @@ from collections.abc import Iterator
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup import census, kept, recovery, side, single, timelines, trial
+from hadb_core.backup.restore import side
+from hadb_core.backup.routes import recovery
+from hadb_core.backup.servers import trial
+from hadb_core.backup.store import timelines
+from hadb_core.backup.tables import census, kept, single
 from hadb_core.errors import HadbError, Refused
 from hadb_core.orch import tables
 from hadb_pair import Pair, Silent, say

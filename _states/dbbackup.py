@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from hadb_core import files
-from hadb_core.backup import restic
+from hadb_core.backup.remote import restic
 from hadb_core.errors import Refused
 from hadb_core.outcome import converge
 from hadb_core.pillar import document

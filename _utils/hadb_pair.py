@@ -12,7 +12,7 @@ from typing import Any
 import hadb_salt
 import hadb_watch
 from hadb_core import notices, resources
-from hadb_core.backup import holder
+from hadb_core.backup.store import holder
 from hadb_core.checks import table
 from hadb_core.corosync import quorum
 from hadb_core.effects import turn

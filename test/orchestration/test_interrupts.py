@@ -20,7 +20,7 @@ from conftest import Site
 from scenario.wait import until
 
 from documents import load
-from hadb_core.backup import settings
+from hadb_core.backup.store import settings
 
 _SECONDS = 300
 _LASTING = ("dbbackup", "dbbackup_restore", "dbinstance_online", "pacemaker_adopt", "pacemaker_operate")
@@ -33,7 +33,7 @@ def lasting(running: Site) -> Iterator[Site]:
     held = (Path(__file__).parent / "lasting/held.py").read_text()
     new = {roots / f"_modules/{name}.py": held for name in _LASTING}
     new[roots / "hadb/orch/adopt.sls"] = "the pair is adopted: test.nop\n"
-    with_lock = roots / "_utils/hadb_core/backup/settings.py"
+    with_lock = roots / "_utils/hadb_core/backup/store/settings.py"
     new[with_lock] = with_lock.read_text().replace(settings.LOCK, str(running.scratch / "backup.lock"))
     with_vip = roots / "_utils/hadb_core/effects/outage.py"
     with socket.socket() as refusing:

@@ -15,7 +15,7 @@ from backup_site import NO_DAYS, PATIENCE, PLACE, hand_over, mariadb
 from database_chroot import Failed
 from scenario.wait import until
 
-from hadb_core.backup import records
+from hadb_core.backup.store import records
 
 PASSWORD = "what encrypts it, ünd more"
 SERVICE = ("python3", "-B", "-m", "hadb_core.backup.offsite")
@@ -377,7 +377,8 @@ def test_binlogs_leave_between_the_rounds_of_a_prune(site):
     next_day(site)
     starts = count_starts(site)
     small = (
-        "from hadb_core.backup import offsite, sending, upkeep\n"
+        "from hadb_core.backup import offsite\n"
+        "from hadb_core.backup.remote import sending, upkeep\n"
         "upkeep._ROUND, sending._LONG = 5 << 19, 0.01; offsite.main()"
     )
     site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-Bc", small])

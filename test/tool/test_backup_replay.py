@@ -14,7 +14,7 @@ from chroots import in_faults
 from database_chroot import Failed
 from scenario.wait import until
 
-from hadb_core.backup import binlog, manifest, records
+from hadb_core.backup.store import binlog, manifest, records
 
 HALF_FAILING = (
     "DROP TABLE a, nope",

@@ -17,7 +17,7 @@ from chroots import WITH_MYSQL, in_faults
 from database_chroot import Failed
 from scenario.wait import until
 
-from hadb_core.backup import manifest
+from hadb_core.backup.store import manifest
 from hadb_core.database import db_sql
 
 mysql = pytest.mark.parametrize("site", in_faults(*WITH_MYSQL), indirect=True)

@@ -18,7 +18,7 @@ from database_chroot import Failed
 from scenario.wait import until
 
 from hadb_core import files
-from hadb_core.backup import records
+from hadb_core.backup.store import records
 from hadb_core.effects import reserve_file
 
 MIB, DAY = 1 << 20, 86400
@@ -63,7 +63,8 @@ def age_backup(site, name, days):
 def purge_once(site):
     """Do what the archiver's service does each second, without archiving."""
     script = (
-        "from hadb_core.backup import instance, purging, settings; from hadb_core.process import directly;"
+        "from hadb_core.backup.save import purging; from hadb_core.backup.store import instance, settings;"
+        "from hadb_core.process import directly;"
         "site = settings.read(); purging.purge(directly, instance.running(directly, site.socket), site)"
     )
     site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", script])

@@ -26,7 +26,7 @@ from scenario.wait import until
 from year_site import AT, NODES, SNAPSHOT_DAYS, ZONE, YearSite
 
 from hadb_core import files
-from hadb_core.backup import room
+from hadb_core.backup.store import room
 
 DAYS, SEED = int(os.environ.get("HADB_DAYS", "30")), int(os.environ.get("HADB_SEED", "0"))
 MIB, MINUTE, HOUR, DAY, MONTH = 1 << 20, 60, 3600, 86400, 30

@@ -25,7 +25,7 @@ import salt.modules.cmdmod as cmdmod
 from database_chroot import Node, small
 from redfish_bmc import MACHINE, scripted
 
-from hadb_core.backup import restic
+from hadb_core.backup.remote import restic
 from hadb_core.effects import db_client, redfish
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.pacemaker import cib_devices

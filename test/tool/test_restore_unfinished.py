@@ -8,7 +8,7 @@ import pytest
 from backup_site import PLACE, any_server, hand_over, mariadb, tick
 from database_chroot import Failed
 
-from hadb_core.backup import census
+from hadb_core.backup.tables import census
 
 RELEASE_1_2, RELEASE_1_3 = "93bbbd37", "e1c597b7"
 

@@ -24,6 +24,8 @@ DOORS = {
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage", "database"},
 }
+# The folders of backup/. Each imports only those after it, and none the services that lie above them.
+BACKUP_LAYERS = ["remote", "restore", "save", "tables", "servers", "routes", "store"]
 
 ACTING = {"effects", "checks", "backup", "status", "monitor", "port"}
 # What reaches the world: modules, and methods wherever they come from.
@@ -43,6 +45,16 @@ def rooms_imported(source):
     return {name.split(".")[1] for name in imported(source) if name.startswith("hadb_core.")} & DOORS.keys()
 
 
+def room_of(path):
+    """The folder of hadb_core that a file lies in, however deep; "" for a file at the top."""
+    return path.relative_to(CORE).parts[0] if path.parent != CORE else ""
+
+
+def backup_parts_imported(source):
+    """The folders and services of backup/ that a file names in its imports."""
+    return {name.split(".")[2] for name in imported(source) if name.startswith("hadb_core.backup.")}
+
+
 def effects(source):
     """What a file imports or calls that runs a program, opens a file or looks at the clock."""
     calls = [node.func for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Call)]
@@ -51,20 +63,32 @@ def effects(source):
 
 
 def test_every_folder_is_a_known_room():
-    assert {path.parent.name for path in CORE.glob("*/*.py")} == DOORS.keys()
+    assert {room_of(path) for path in CORE.glob("*/**/*.py")} == DOORS.keys()
 
 
 def test_no_import_crosses_a_wall():
     crossed = {
         str(path.relative_to(CORE)): sorted(beyond)
         for path in CORE.rglob("*.py")
-        if (beyond := rooms_imported(path.read_text()) - DOORS.get(path.parent.name, set()) - {path.parent.name})
+        if (beyond := rooms_imported(path.read_text()) - DOORS.get(room_of(path), set()) - {room_of(path)})
     }
     assert crossed == {}
 
 
+def test_the_folders_of_backup_import_in_one_direction():
+    assert {path.parent.name for path in CORE.glob("backup/*/**/*.py")} == set(BACKUP_LAYERS)
+    upwards = {
+        str(path.relative_to(CORE)): sorted(above)
+        for at, layer in enumerate(BACKUP_LAYERS)
+        for path in CORE.glob(f"backup/{layer}/*.py")
+        if (above := backup_parts_imported(path.read_text()) - set(BACKUP_LAYERS[at:]))
+    }
+    assert upwards == {}
+    assert backup_parts_imported("from hadb_core.backup import job, save") == {"job", "save"}
+
+
 def test_the_other_rooms_are_pure():
-    pure = [path for path in CORE.glob("*/*.py") if path.parent.name not in ACTING]
+    pure = [path for path in CORE.glob("*/**/*.py") if room_of(path) not in ACTING]
     assert {path.name: found for path in pure if (found := effects(path.read_text()))} == {}
     assert effects("from hadb_core import files\nPath('/').exists()") == {"hadb_core.files", "exists"}
 

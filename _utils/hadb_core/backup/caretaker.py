@@ -7,7 +7,9 @@ import time
 from pathlib import Path
 
 from hadb_core import files
-from hadb_core.backup import attempts, instance, purging, schedule, settings, share, swap
+from hadb_core.backup.save import purging
+from hadb_core.backup.store import attempts, instance, schedule, settings, share
+from hadb_core.backup.tables import swap
 from hadb_core.database import db_datadir
 from hadb_core.effects import reserve_file, turn, unfinished
 from hadb_core.errors import HadbError, Refused, reason

@@ -7,7 +7,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from hadb_core.backup import attempts, expiring, instance, making, manifest, progress, settings, side, staging
+from hadb_core.backup.restore import side, staging
+from hadb_core.backup.save import expiring, making
+from hadb_core.backup.store import attempts, instance, manifest, progress, settings
 from hadb_core.effects import db_client, turn
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, directly

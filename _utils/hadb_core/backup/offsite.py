@@ -11,21 +11,12 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from hadb_core.backup import (
-    contents,
-    health,
-    known_repository,
-    records,
-    recovery,
-    restic,
-    sending,
-    settings,
-    timelines,
-    upkeep,
-)
-from hadb_core.backup.health import Chore, Offsite
-from hadb_core.backup.known_repository import Identity
-from hadb_core.backup.restic import Repository, Snapshot
+from hadb_core.backup.remote import contents, known_repository, restic, sending, upkeep
+from hadb_core.backup.remote.known_repository import Identity
+from hadb_core.backup.remote.restic import Repository, Snapshot
+from hadb_core.backup.routes import recovery
+from hadb_core.backup.store import health, records, settings, timelines
+from hadb_core.backup.store.health import Chore, Offsite
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError, Refused, reason
 from hadb_core.findings import Finding, runbook

@@ -11,19 +11,17 @@ import sys
 import time
 
 from hadb_core import files, mounts, notices
-from hadb_core.backup import (
-    archive,
+from hadb_core.backup import caretaker, offsite
+from hadb_core.backup.restore import replaced
+from hadb_core.backup.routes import recovery
+from hadb_core.backup.save import archive, making
+from hadb_core.backup.store import (
     attempts,
-    caretaker,
     commits,
     health,
     instance,
-    making,
     manifest,
-    offsite,
     omissions,
-    recovery,
-    replaced,
     room,
     settings,
     share,

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core.backup import progress, settings
+from hadb_core.backup.store import progress, settings
 from hadb_core.effects import turn
 
 _SETTLED = {"settled": True, "lacking": []}

@@ -9,9 +9,11 @@ import pytest
 
 from documents import ROOT
 from hadb_core import notices
-from hadb_core.backup import commits, health, offsite, records, restic, retention, share, timelines
-from hadb_core.backup.binlog import Commit, Position
-from hadb_core.backup.timelines import Backup
+from hadb_core.backup import offsite
+from hadb_core.backup.remote import restic
+from hadb_core.backup.store import commits, health, records, retention, share, timelines
+from hadb_core.backup.store.binlog import Commit, Position
+from hadb_core.backup.store.timelines import Backup
 from hadb_core.database import db_binlog
 from hadb_core.effects import daemon
 from hadb_core.errors import Refused

@@ -2,9 +2,9 @@
 
 import struct
 
-from hadb_core.backup import binlog, continuity, share, timelines
-from hadb_core.backup.binlog import Position
-from hadb_core.backup.instance import Instance, Volume
+from hadb_core.backup.store import binlog, continuity, share, timelines
+from hadb_core.backup.store.binlog import Position
+from hadb_core.backup.store.instance import Instance, Volume
 
 TIMELINE = timelines.by_name("log-a-first")
 # A format description without checksums.

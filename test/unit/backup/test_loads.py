@@ -2,8 +2,8 @@
 
 import pytest
 
-from hadb_core.backup import loads, timelines
-from hadb_core.backup.binlog import Commit, Statement
+from hadb_core.backup.store import loads, timelines
+from hadb_core.backup.store.binlog import Commit, Statement
 
 DUMP = "shop-before-2026-01-31T141500Z.sql"
 SAVED = timelines.stamped("2026-01-31T141500Z")

@@ -7,10 +7,12 @@ from types import SimpleNamespace
 import pytest
 
 from hadb_core import restic_url
-from hadb_core.backup import known_repository, offsite, restic, timelines, upkeep
-from hadb_core.backup.health import Chore, Offsite, of_chores
-from hadb_core.backup.known_repository import Identity
-from hadb_core.backup.settings import Settings
+from hadb_core.backup import offsite
+from hadb_core.backup.remote import known_repository, restic, upkeep
+from hadb_core.backup.remote.known_repository import Identity
+from hadb_core.backup.store import timelines
+from hadb_core.backup.store.health import Chore, Offsite, of_chores
+from hadb_core.backup.store.settings import Settings
 from hadb_core.errors import HadbError
 from hadb_core.pillar import validate
 from hadb_core.pillar.schema_database import OFFSITE

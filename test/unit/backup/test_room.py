@@ -2,7 +2,7 @@
 
 import os
 
-from hadb_core.backup import room
+from hadb_core.backup.store import room
 
 
 def test_a_hole_counts_for_a_copy_and_frees_nothing(tmp_path):

@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from hadb_core.backup import attempts, schedule
-from hadb_core.backup.schedule import Attempt
+from hadb_core.backup.store import attempts, schedule
+from hadb_core.backup.store.schedule import Attempt
 
 
 @pytest.fixture(autouse=True)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from hadb_core.backup import volatile
+from hadb_core.backup.store import volatile
 
 
 @pytest.mark.parametrize(

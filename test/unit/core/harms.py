@@ -16,7 +16,8 @@ import certificates
 from fake_host import TIMEOUT, WWID, group, of_pacemaker
 
 from hadb_core import files, notices
-from hadb_core.backup import health, service
+from hadb_core.backup import service
+from hadb_core.backup.store import health
 from hadb_core.checks import table
 from hadb_core.database import db_directories
 from hadb_core.effects import daemon, known_bmcs, redfish, sbd_lun

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from fake_master import FakeMaster, healthy
 
-from hadb_core.backup.timelines import told
+from hadb_core.backup.store.timelines import told
 from support import load
 
 NAME = "2026-12-20T023000Z"

@@ -6,7 +6,7 @@ import pytest
 
 from documents import ROOT, document
 from hadb_core import notices
-from hadb_core.backup import settings
+from hadb_core.backup.store import settings
 from hadb_core.monitor import node
 from hadb_core.pillar import services
 

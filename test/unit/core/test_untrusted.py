@@ -11,7 +11,7 @@ import zlib
 import pytest
 
 from hadb_core import files, untrusted
-from hadb_core.backup import attempts, binlog, instance, records, share
+from hadb_core.backup.store import attempts, binlog, instance, records, share
 from hadb_core.monitor import clients
 from hadb_core.monitor.packets import Connection
 

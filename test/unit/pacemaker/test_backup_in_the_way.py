@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from hadb_core import files
-from hadb_core.backup import holder, settings
+from hadb_core.backup.store import holder, settings
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
 from hadb_core.resources import FILESYSTEM, GROUP
