@@ -6,7 +6,7 @@ import contextlib
 import hashlib
 import json
 from collections.abc import Container, Iterator, Mapping, MutableMapping
-from typing import Any
+from typing import Any, cast, overload
 
 from hadb_core import secret_values
 from hadb_core.errors import Invalid, Refused
@@ -17,6 +17,7 @@ from hadb_core.pillar.schema_kinds import Schema
 from hadb_core.pillar.taken import taken
 from hadb_core.pillar.wording import holds_secret
 from hadb_core.secret_values import HIDDEN
+from hadb_core.settings import Document
 
 
 def merge(*layers: Mapping[str, Any]) -> dict[str, Any]:
@@ -85,9 +86,7 @@ def overlaid(pillar: MutableMapping[str, Any], given: Mapping[str, Any] | None) 
         pillar["hadb"] = saved
 
 
-def layers(
-    defaults: Mapping[str, Any], os_family: Mapping[str, Any], release: str, pillar: Any
-) -> dict[str, Any]:
+def layers(defaults: Mapping[str, Any], os_family: Mapping[str, Any], release: str, pillar: Any) -> Document:
     """Return the whole document: defaults <- OS family <- OS release <- pillar.
 
     release
@@ -102,7 +101,7 @@ def layers(
     given = taken(plain(pillar), SCHEMA)
     given = derived.with_own_redfish_agent(given) if isinstance(given, dict) else {}
     ours = _known(merge(defaults, family, os_family.get("releases", {}).get(release, {})), SCHEMA)
-    return complete(derived.with_plugins(merge(derived.defaults(ours, given), given)))
+    return cast(Document, complete(derived.with_plugins(merge(derived.defaults(ours, given), given))))
 
 
 def complete(document: Mapping[str, Any]) -> dict[str, Any]:
@@ -115,6 +114,10 @@ def complete(document: Mapping[str, Any]) -> dict[str, Any]:
     return {**document, "bootstrap_node": derived.node_named(document["bootstrap_node"], nodes)}
 
 
+@overload
+def redacted(value: Document) -> Document: ...
+@overload
+def redacted(value: Any, schema: Schema = ...) -> Any: ...
 def redacted(value: Any, schema: Schema = SCHEMA) -> Any:
     """Return ``value`` with every secret replaced by ``(hidden)``; safe to print and to log.
 
