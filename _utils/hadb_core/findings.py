@@ -8,7 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any, TypedDict
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeIs
 
 # The topic under which a node's facts say why there are none.
 MINION = "minion"
@@ -78,7 +81,18 @@ def no_answer(node: str) -> Finding:
     )
 
 
-def is_error(facts: Any) -> bool:
+class _Error(TypedDict):
+    error: str
+
+
+class Error(_Error, total=False):
+    """What stands in the place of a topic of ``hadb.facts`` that could not be read."""
+
+    remedy: str
+    code: str
+
+
+def is_error(facts: object) -> TypeIs[Error]:
     """Return whether one topic of ``hadb.facts`` could not be read: it is ``{"error": text}`` then."""
     return isinstance(facts, Mapping) and "error" in facts and set(facts) <= {"error", "remedy", "code"}
 
