@@ -1,1 +1,1 @@
-"""The measurements: our configuration beside the baseline's, on the same lab in one run, as ratios."""
+"""The measurements: hadb beside Galera and beside an earlier release, and what its own work costs."""

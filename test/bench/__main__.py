@@ -10,7 +10,7 @@ from scenario import long_run
 from scenario.long_run import FAILED, INTERRUPTED, TROUBLE, USAGE, said
 from scenario.results import clock
 
-from bench import cases, document, plan, results, table
+from bench import cases, document, results, table
 from bench.bench import Bench
 
 ROUNDS, MINUTES = 3, 30
@@ -25,18 +25,17 @@ def main(words: list[str]) -> int:
     if chosen.minutes <= 0:
         return _say("--minutes: more than 0", USAGE)
     try:
-        wanted, others = cases.chosen(chosen.cases)
+        parts = cases.chosen(chosen.cases)
         if chosen.document:
             document.keep()
             return 0
     except ValueError as error:
         return _say(str(error), USAGE)
-    items = plan.items(wanted, chosen.rounds, others)
     if chosen.dry_run:
-        print(_shown(items))
+        print(*parts, f"about {clock(cases.seconds(parts))} beside starting the lab", sep="\n")
         return 0
     long_run.prepare("bench")
-    return _measure(Bench(items, chosen.rounds, chosen.minutes, long_run.progress(), chosen.resume))
+    return _measure(Bench(parts, chosen.rounds, chosen.minutes, long_run.progress(), chosen.resume))
 
 
 def _measure(bench: Bench) -> int:
@@ -52,15 +51,10 @@ def _measure(bench: Bench) -> int:
     return status or (FAILED if table.problems(bench.results) else 0)
 
 
-def _shown(items: list[plan.Item]) -> str:
-    lines = [item.name for item in items]
-    return "\n".join([*lines, f"{len(items)} steps, about {clock(plan.seconds_left(items, {}))} beside starting the lab"])
-
-
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="bench", description="Measures our configuration beside Galera and beside the baseline's.", allow_abbrev=False)
-    parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"of each case and configuration ({ROUNDS})")
-    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join([*cases.BY_ID, *cases.OTHERS])}, or all ({cases.PEER})")
+    parser = argparse.ArgumentParser(prog="bench", description="Measures hadb beside Galera, and what its own work costs.", allow_abbrev=False)
+    parser.add_argument("--rounds", type=int, default=ROUNDS, metavar="N", help=f"of each measurement ({ROUNDS})")
+    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join(cases.PARTS)}, or all ({cases.PEER})")
     parser.add_argument("--minutes", type=float, default=MINUTES, metavar="M", help=f"of each part of the calm ({MINUTES})")
     parser.add_argument("--resume", action="store_true", help="measure only what the last comparison with the peer lacks")
     parser.add_argument("--dry-run", action="store_true", help="only print what would be done, in order")

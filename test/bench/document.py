@@ -9,12 +9,12 @@ from pathlib import Path
 from pages import filled
 
 from bench import results, table
-from bench.cases import PEER
+from bench.cases import PARTS, PEER
 from bench.native import report
 
 PAGE = Path(__file__).resolve().parents[2] / "test/results/performance.md"
 MANUAL = PAGE.parents[2] / "docs/performance.md"
-PLOT, POWER_CUT = "timeline.svg", "power-cut.svg"
+POWER_CUT = "power-cut.svg"
 
 
 def put(name: str, block: str, page: Path = PAGE) -> None:
@@ -45,15 +45,14 @@ def _keep_native() -> None:
 
 
 def fill(build: Path = results.BUILD, page: Path = PAGE, kept: Path = results.KEPT) -> None:
-    """Put the figures and the plots of the last bench into their page.
+    """Put the figures and the plot of the last bench into their page.
 
     Raises ValueError when there are no results, or the page has no place for them.
     """
     found = results.read(build / "results.json")
     text = page.read_text(encoding="utf-8")
-    if any(getattr(found, names[0]) for part, names in results.PARTS.items() if part != PEER):
-        text = filled(text, "bench", f"![timeline of the outages]({PLOT})\n\n{table.markdown(found)}")
-        shutil.copyfile(build / PLOT, page.parent / PLOT)
+    if any(getattr(found, part) for part in PARTS if part != PEER):
+        text = filled(text, "bench", table.markdown(found))
     if found.peer:
         text = filled(
             text, "peer", f"{table.comparison(found)}\n![commits a second through a power cut]({POWER_CUT})"

@@ -9,8 +9,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from bench.cases import BACKUP, CALM, FORMULA, PEER, TOLD, Case
-from bench.stats import Summary, summary
+from bench.cases import PARTS
 
 _CHECKOUT = Path(__file__).resolve().parents[2]
 BUILD = _CHECKOUT / "build/bench"
@@ -22,53 +21,9 @@ NATIVE = BUILD / "native/results.json"
 """What the last bench in containers has found."""
 KEPT_NATIVE = KEPT.with_name("native.json")
 """The same for the documentation, with the cases of earlier benches that it has not measured."""
-OUTAGES = "outages"
-# What can be measured by itself, and where it is among the results; the first of these is empty where it was not measured.
-PARTS = {
-    OUTAGES: ("runs", "floor", "rounds"),
-    FORMULA: ("formula",),
-    CALM: ("calm",),
-    BACKUP: ("backup",),
-    TOLD: ("told",),
-    PEER: ("peer",),
-}
-
 
 Keep = Callable[[dict[str, Any]], None]
 """Takes the figures of a part while it is measured."""
-
-
-@dataclass
-class Run:
-    """One fault with one configuration.
-
-    outage
-        Seconds; None: it did not end within the case's bound.
-    lost
-        Acknowledged writes that were gone afterwards; None: the table could not be read back.
-    phases, marks
-        Seconds by phase, and moments after the outage began.
-    idle
-        Seconds of the outage in which the processor of the node that ended it had nothing to do; None: not known.
-    findings
-        What kept the run from being measured, or what is wrong with it; normally nothing.
-    took
-        Seconds, with everything around it.
-    """
-
-    case: str
-    config: str
-    round: int
-    outage: float | None = None
-    lost: int | None = None
-    active: str = ""
-    fenced: list[str] = field(default_factory=list)
-    phases: dict[str, float] = field(default_factory=dict)
-    marks: dict[str, float] = field(default_factory=dict)
-    idle: float | None = None
-    findings: list[str] = field(default_factory=list)
-    measured: bool = False
-    took: float = 0.0
 
 
 @dataclass
@@ -77,8 +32,6 @@ class Results:
 
     machine
         What it ran on, and when.
-    floor
-        Seconds of the database's own work: lists by ``stop``, ``start``, ``recovery``.
     formula
         See :mod:`bench.formula`.
     calm
@@ -94,9 +47,6 @@ class Results:
     """
 
     machine: dict[str, str] = field(default_factory=dict)
-    rounds: int = 0
-    runs: list[Run] = field(default_factory=list)
-    floor: dict[str, list[float]] = field(default_factory=dict)
     formula: dict[str, Any] = field(default_factory=dict)
     calm: dict[str, Any] = field(default_factory=dict)
     backup: dict[str, Any] = field(default_factory=dict)
@@ -111,19 +61,10 @@ class Results:
         measured
             Those of ``PARTS`` that it does.
         """
-        for part, names in PARTS.items():
-            if part not in measured and getattr(former, names[0]):
+        for part in PARTS:
+            if part not in measured and getattr(former, part):
                 self.kept[part] = former.kept.get(part, former.machine)
-                for name in names:
-                    setattr(self, name, getattr(former, name))
-
-    def of(self, case: Case, config: str) -> list[Run]:
-        """Return the measured runs of a case with a configuration."""
-        return [run for run in self.runs if (run.case, run.config) == (case.id, config) and run.measured]
-
-    def summary(self, case: Case, config: str) -> Summary | None:
-        """Return what the runs of a case with a configuration showed, or None without any."""
-        return summary([run.outage for run in self.of(case, config)], case.bound)
+                setattr(self, part, getattr(former, part))
 
 
 def write(results: Results, path: Path = BUILD / "results.json") -> None:
@@ -148,9 +89,8 @@ def read(path: Path = BUILD / "results.json") -> Results:
     Raises ValueError when there is no such file, or it is not one of the bench.
     """
     try:
-        document = json.loads(path.read_text(encoding="utf-8"))
-        return Results(**{**document, "runs": [Run(**run) for run in document["runs"]]})
+        return Results(**json.loads(path.read_text(encoding="utf-8")))
     except FileNotFoundError as error:
         raise ValueError(f"{path}: no such file; `make bench` writes it") from error
-    except (TypeError, KeyError, json.JSONDecodeError) as error:
+    except (TypeError, json.JSONDecodeError) as error:
         raise ValueError(f"{path}: not results of this bench: {error}") from error

@@ -12,7 +12,6 @@ from typing import Any
 from scenario.lab import CHECKOUT, Lab, commit
 from scenario.session import down, up
 
-from bench.configuration import is_ours, of
 from bench.peer.galera import LUNS
 from hadblab import topology_file
 
@@ -45,11 +44,8 @@ class Stand:
         self._session = up(self.lab, "--no-state-events", "--topology", str(path))
 
     def converged(self) -> None:
-        """See that the cluster is whole and has our configuration. Raises AssertionError when that cannot be had."""
+        """See that the cluster is whole. Raises AssertionError when that cannot be had."""
         self._session.converged()
-        if not is_ours(of(self.lab.ask(self.lab.nodes[0], "cibadmin --query").stdout)):
-            # A bench that was kept and interrupted left the baseline's.
-            self.back()
 
     def back(self) -> None:
         """Go back to the cluster as it was built, whatever became of it."""

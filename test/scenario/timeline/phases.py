@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
 from scenario.client.client_log import Gap
-from scenario.timeline.loglines import BEGIN, END, FENCING, MARK, Moment
+from scenario.timeline.loglines import BEGIN, END, FENCING, Moment
 
 DETECTION, STOP, LVM, FILESYSTEM, SERVER, VIP, CLIENT, OTHER = (
     "detection", "stop", "lvm", "filesystem", "server", "vip", "client", "other"
@@ -58,15 +58,6 @@ def divide(gap: Gap, actions: Sequence[Span], phases: Iterable[str] = PHASES) ->
     for start, end in zip(edges, edges[1:], strict=False):
         parts[_whose(start, end, actions)] += end - start
     return {phase: round(seconds, 3) for phase, seconds in parts.items()}
-
-
-def marks(moments: Iterable[Moment], gap: Gap) -> dict[str, float]:
-    """Return when the first of each kind of mark was, in seconds after the outage began."""
-    found: dict[str, float] = {}
-    for moment in sorted(moments):
-        if moment.kind == MARK and gap.start <= moment.at <= gap.end:
-            found.setdefault(moment.task, round(moment.at - gap.start, 3))
-    return found
 
 
 def _whose(start: float, end: float, actions: Sequence[Span]) -> str:

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import os
 
-import pytest
 from bench import idle
-from scenario.client.client_log import Gap
 
 # Captured on two processors, but for the counters of interrupts.
 STAT = """cpu  2560128 25 1283400 3560112 30112 0 10204 0 0 0
@@ -20,10 +18,3 @@ ctxt 9
 def test_idle_time_is_read_by_processor_and_has_the_waits_for_disks() -> None:
     ticks = os.sysconf("SC_CLK_TCK")
     assert idle.parse(STAT) == {0: 1795000 / ticks, 1: 1795224 / ticks}
-
-
-def test_idle_time_is_that_between_the_looks_nearest_to_the_outage() -> None:
-    looks = [(0.0, {1: 5.0}), (1.0, {1: 5.5}), (2.0, {1: 6.5}), (3.0, {1: 6.75}), (9.0, {1: 12.0})]
-    assert idle.idle(looks, 1, Gap(1.1, 3.2)) == 1.25
-    with pytest.raises(ValueError, match="empty"):
-        idle.idle([], 1, Gap(1.1, 3.2))

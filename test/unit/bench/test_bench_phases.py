@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 from bench.clocks import offset
-from bench.outage import outage, served_again
 from scenario.client.client_log import Gap
-from scenario.timeline.loglines import moments
-from scenario.timeline.phases import divide, marks, spans
+from scenario.timeline.loglines import MARK, moments
+from scenario.timeline.phases import divide, spans
 
 # journalctl --output=short-unix of the node that takes over, in the words of Pacemaker 3.0 and Corosync 3.1.
 POWER_CUT = """\
@@ -42,6 +39,10 @@ def sums(journal: str, gap: Gap) -> dict[str, float]:
     return divide(gap, spans(moments(journal, -AHEAD), gap))
 
 
+def marks(journal: str) -> list[tuple[str, float]]:
+    return [(moment.task, round(moment.at, 1)) for moment in moments(journal, -AHEAD) if moment.kind == MARK]
+
+
 def test_power_cut_is_divided_into_its_phases() -> None:
     gap = Gap(100.0, 105.7)
     found = {phase: round(seconds, 2) for phase, seconds in sums(POWER_CUT, gap).items() if seconds}
@@ -52,7 +53,7 @@ def test_power_cut_is_divided_into_its_phases() -> None:
 
 
 def test_moments_of_the_outage_are_marked() -> None:
-    assert marks(moments(POWER_CUT, -AHEAD), Gap(100.0, 105.7)) == {"membership lost": 1.2}
+    assert marks(POWER_CUT)[0] == ("membership lost", 101.2)
 
 
 def test_action_without_an_end_lasts_to_the_end_of_the_outage() -> None:
@@ -79,12 +80,12 @@ def test_killed_server_waits_for_the_next_monitor_first() -> None:
     found = sums(KILLED, gap)
     # Served before the agent was content with what it had started: nothing is left for the client.
     assert [round(found[phase], 2) for phase in ("detection", "stop", "server", "client")] == [8.1, 0.5, 1.35, 0.0]
-    assert marks(moments(KILLED, -AHEAD), gap) == {"failure noticed": 8.0}
+    assert marks(KILLED) == [("failure noticed", 110.0)]
 
 
 def test_monitor_that_is_content_is_no_failure() -> None:
     line = "1764000110.0 db1 pacemaker-controld[6]:  notice: Result of monitor operation for vip-nova on db1: OK\n"
-    assert marks(moments(line, -AHEAD), Gap(100.0, 120.0)) == {}
+    assert marks(line) == []
 
 
 @pytest.mark.parametrize(
@@ -106,26 +107,3 @@ def test_quickest_answer_places_a_clock() -> None:
     assert offset([(10.0, 1000.9, 12.0), (20.0, 1010.1, 20.2)]) == pytest.approx(20.1 - 1010.1)
     with pytest.raises(ValueError):
         offset([])
-
-
-def line(**record: object) -> str:
-    return json.dumps(record) + "\n"
-
-
-LOG = [
-    line(id=1, sent=1.0, wall=0, acked=1.1), line(connect=1.2, error="early trouble"), line(id=2, sent=1.3, wall=0, acked=1.4),
-    # The server still answers after it was told to stop.
-    line(id=3, sent=2.1, wall=0, acked=2.2), line(id=4, sent=2.3, wall=0, failed=3.3, error="gone"),
-    line(connect=3.4, error="refused"), line(id=5, sent=7.0, wall=0, acked=7.1), line(id=6, sent=7.2, wall=0, acked=7.3),
-]  # fmt: skip
-
-
-def test_client_is_served_again_by_its_first_answer_after_an_error() -> None:
-    assert served_again(LOG, 2.0) == 7.1
-    assert outage(LOG, 8.0).seconds == pytest.approx(4.9)
-
-
-def test_client_that_met_no_error_yet_or_is_not_served_yet_is_waited_for() -> None:
-    assert served_again(LOG[:4], 2.0) is None
-    assert served_again(LOG[:6], 2.0) is None
-    assert served_again([*LOG[:6], LOG[6].rstrip("\n")], 2.0) is None
