@@ -151,7 +151,7 @@ scenario: setup ## in the lab: refusals, an interrupted build, 26 faults and a r
 faults-played: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready
 	HADB_FAULTS=all $(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly or faults'
 
-upgrade: setup ## clusters that earlier releases built get today's formula, and their own again. DISTRO=debian12 SALT=3006.24
+upgrade: setup ## clusters that earlier releases built get today's formula, and the newest its own again. DISTRO=debian12 SALT=3006.24
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m upgrade
 
 upgrade-older: setup
@@ -173,7 +173,7 @@ reliability: venv ## keep the results of the last controls and chaos in test/res
 
 BENCH = $(if $(findstring native,$(CASES)),bench.native $(AGAINST),$(if $(AGAINST),bench.against $(AGAINST),bench))
 
-bench: setup $(if $(filter bench,$(BENCH))$(findstring cloud,$(CASES)),$(NOVA)/.ready) ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b for the baseline and more; ROUNDS=n MINUTES=m RESUME=1. AGAINST=commit: beside that release instead; 90 minutes. CASES=native: in containers, at this machine's speed
+bench: setup $(if $(filter bench,$(BENCH))$(findstring cloud,$(CASES)),$(NOVA)/.ready) ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b of formula, told, backup, peer, calm; ROUNDS=n MINUTES=m RESUME=1. AGAINST=commit: beside that release instead; 90 minutes. CASES=native: in containers, at this machine's speed
 	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m $(BENCH) $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
 
 large: setup ## the pause with a buffer pool of gigabytes, on this machine and in a lab, into the manual; 16 GB of memory, an hour

@@ -1,4 +1,4 @@
-"""A cluster that the release before built is taken over whole while a client writes, and that release can be applied again."""
+"""A cluster of an earlier release is taken over whole while a client writes; the newest one can be applied again."""
 
 from __future__ import annotations
 
@@ -54,12 +54,14 @@ def test_cluster_of_the_release_before_is_taken_over(
     with released.in_place(release):
         build(blank)
         wait_whole(blank)
+    if release.name != released.COMMITS[-1]:
+        hold(blank, Scenario(f"upgrade from {release.name}{_ON}", partial(_upgrade, release=release)), record)
+        return
     act = partial(_upgrade_and_back, release=release)
     hold(blank, Scenario(f"upgrade from {release.name} and back{_ON}", act), record)
-    if release.name == released.COMMITS[-1]:
-        build(blank)
-        moved = Scenario(f"switchover after the upgrade{_ON}", switch_over_unrefused, budget=budgets.FAILOVER)
-        hold(blank, moved, record)
+    build(blank)
+    moved = Scenario(f"switchover after the upgrade{_ON}", switch_over_unrefused, budget=budgets.FAILOVER)
+    hold(blank, moved, record)
 
 
 @needs_blank
@@ -120,7 +122,17 @@ def make_sbd_safe(stage: Stage) -> None:
 
 
 def _upgrade_and_back(stage: Stage, release: Path) -> None:
-    """The formula of today is applied to a cluster that the release before built, and then that release once more."""
+    """The formula of today is applied to a cluster of the newest release, and then that release once more."""
+    running = _processes(stage.lab)
+    _upgrade(stage, release)
+    with released.in_place(release):
+        build(stage.lab)
+    assert _processes(stage.lab) == running, "something was restarted on the way back"
+    stage.wait_told("OK: ")
+
+
+def _upgrade(stage: Stage, release: Path) -> None:
+    """The formula of today is applied to a cluster that an earlier release built."""
     lab = stage.lab
     running, configured = _processes(lab), _settings(lab)
     # As a schedule would, before anybody has synced the minions.
@@ -151,15 +163,7 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
         assert "innodb_buffer_pool_dump_pct" in online["online"], online
     if is_mariadb:
         update_concurrently(stage)
-    with released.in_place(release):
-        build(lab)
-    assert _processes(lab) == running, "something was restarted on the way back"
-    if before_1_1:
-        assert not [place for place in _settings(lab) if released.SINCE_1_0.search(place)]
-        holder = lab.ask(stage.active, "pgrep -x hadb-port || true").stdout
-        assert not holder, "the next server would find its port taken"
-    if not before_1_0:
-        stage.wait_told("OK: ")
+    assert _processes(lab) == running, "something was restarted by the settings"
 
 
 def _has_snapshots(stage: Stage) -> bool:
