@@ -1,6 +1,7 @@
 """Write docs/reference/ from the docstrings of `_modules`, `_states` and `_runners`: `python tools/reference.py`.
 
-A page for each name that Salt gives them, and a README.md that lists everything. Nothing is imported: the files are read.
+A page for each name that Salt gives them, and a README.md that lists everything. Functions whose docstring begins
+with "Internal." are left out. Nothing is imported: the files are read.
 """
 
 from __future__ import annotations
@@ -20,17 +21,20 @@ KINDS = {
     "_states": ("States", "in an SLS file"),
 }
 INTERNAL = "Internal. "
-_FOR_HADB = "hadb's states and runners call these. They keep working from release to release, but operators do not need them."
 MADE = "<!-- Made from the docstrings by tools/reference.py: `make docs`. -->"
 HEAD = f"""{MADE}
 # Reference
 
-Every function, state and runner of hadb. `salt db1 sys.doc pacemaker` shows the same text on a node.
+hadb's runners, functions and states. They keep working in later releases, or the changelog has the upgrade step:
+see [compatibility](../guarantees.md#compatibility).
+
+`salt db1 sys.doc pacemaker` shows the same text on a node. It also lists functions marked "Internal.", which are for
+hadb itself and can change in any release.
 """
 
 
 class Entry(NamedTuple):
-    """One public function of a loader file."""
+    """One function that Salt publishes."""
 
     kind: str
     name: str
@@ -67,7 +71,7 @@ def read(path: Path) -> Part:
             kind,
             f"{name}.{called.get(node.name, node.name)}",
             _arguments(node.args, set_to),
-            (ast.get_docstring(node) or "").removeprefix(INTERNAL),
+            ast.get_docstring(node) or "",
             (ast.get_docstring(node) or "").startswith(INTERNAL),
         )
         for node in tree.body
@@ -80,7 +84,8 @@ def read(path: Path) -> Part:
 def pages(root: Path = ROOT) -> dict[str, str]:
     """Return every page by its file name."""
     parts = [read(path) for kind in KINDS for path in sorted((root / kind).glob("*.py"))]
-    names = sorted({part.name for part in parts})
+    parts = [part._replace(entries=tuple(one for one in part.entries if not one.internal)) for part in parts]
+    names = sorted({part.name for part in parts if part.entries})
     made = {f"{name}.md": _page(name, [part for part in parts if part.name == name]) for name in names}
     return {"README.md": _index(parts), **made}
 
@@ -124,17 +129,15 @@ def _page(name: str, parts: list[Part]) -> str:
     lines = [MADE, f"# {name}", ""]
     for kind, (title, where) in KINDS.items():
         these = [part for part in parts if part.kind == kind]
-        if not these:
+        if not any(part.entries for part in these):
             continue
         lines += [f"## {title}", "", f"Called {where}.", ""]
         # The first file introduces the module. The others say how its source is split, unless they add a name.
-        for part in (these[0], *(other for other in these[1:] if other.also)):
+        for part in (these[0], *(other for other in these[1:] if other.also and other.entries)):
             lines += [markdown(part.text), ""]
             if part.also:
                 lines += [f"Also under the name `{'`, `'.join(part.also)}`.", ""]
-        lines += _entries(entry for part in these for entry in part.entries if not entry.internal)
-    if internal := _entries(entry for part in parts for entry in part.entries if entry.internal):
-        lines += ["## Internal functions", "", _FOR_HADB, "", *internal]
+        lines += _entries(entry for part in these for entry in part.entries)
     return "\n".join(lines)
 
 
@@ -148,14 +151,9 @@ def _entries(entries: Iterable[Entry]) -> list[str]:
 def _index(parts: list[Part]) -> str:
     lines = [HEAD]
     entries = sorted(entry for part in parts for entry in part.entries)
-    tables = [
-        (title, f"Called {where}.", [one for one in entries if one.kind == kind and not one.internal])
-        for kind, (title, where) in KINDS.items()
-    ]
-    tables.append(("Internal functions", _FOR_HADB, [one for one in entries if one.internal]))
-    for title, words, these in tables:
-        lines += [f"## {title}", "", words, "", "| name | what |", "|---|---|"]
-        for entry in these:
+    for kind, (title, where) in KINDS.items():
+        lines += [f"## {title}", "", f"Called {where}.", "", "| name | what |", "|---|---|"]
+        for entry in (one for one in entries if one.kind == kind):
             page = entry.name.partition(".")[0]
             lines.append(
                 f"| [`{entry.name}`]({page}.md#{entry.name.replace('.', '')}) | {_first(entry.text)} |"

@@ -1,4 +1,4 @@
-"""What a release has published goes on working: functions with their arguments, states, runners, SLS files, pillar keys, make targets.
+"""What a release has published goes on working: public functions with their arguments, states, runners, SLS files, pillar keys.
 
 ``released/COMMIT.json`` lists it, as Salt's loader gave it at that commit; an argument with ``=`` may be left out.
 The newest release has all names of the earlier ones, so only its list is kept.
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import inspect
 import json
-import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
@@ -16,19 +15,15 @@ from typing import Any
 import pytest
 from documented import key_exists, sls
 
-import support
-from documents import ROOT, load
+from documents import load
 
 LISTS = sorted((Path(__file__).parent / "released").glob("*.json"))
-reference = support.load("tools/reference.py")
 KINDS = ("functions", "states", "runners")
-# Internal functions, and an argument that has its step in the changelog.
-_OF_CONTENTS = (
-    "account_create account_password complete content database_alter database_create grant password_set"
-)
+# Each has its step in the changelog.
 GIVEN_UP = {
-    *(f"functions: dbcontent.{name}: it is gone" for name in _OF_CONTENTS.split()),
     "functions: dbbackup.restore: argument accounts is gone",
+    "states: hadb.work_found: argument sls is gone",
+    "states: hadb.work_found: argument queue is gone",
 }
 
 
@@ -65,10 +60,8 @@ def test_every_released_function_can_be_called_as_before(loaded, path) -> None:
 @pytest.mark.parametrize("path", LISTS, ids=lambda path: path.stem)
 def test_every_released_name_is_there(path) -> None:
     released = json.loads(path.read_text(encoding="utf-8"))
-    targets = set(re.findall(r"(?m)^([a-z][a-z0-9-]*):", (ROOT / "Makefile").read_text(encoding="utf-8")))
     assert set(released["sls"]) - sls() == set()
     assert [key for key in released["pillar"] if not key_exists(key)] == []
-    assert set(released["make"]) - targets == set()
 
 
 def test_what_breaks_a_caller_is_noticed() -> None:
@@ -78,13 +71,3 @@ def test_what_breaks_a_caller_is_noticed() -> None:
     assert broken(old, lambda name, size: None) == ["argument size has to be given"]
     assert broken(old, lambda name, kind, size=1: None) == ["argument kind has to be given"]
     assert broken(old, lambda name, kind=0, size=1: None) == ["the order was name, size"]
-
-
-def test_no_internal_function_is_added() -> None:
-    released = {name for path in LISTS for name in json.loads(path.read_text(encoding="utf-8"))["functions"]}
-    entries = [entry for path in (ROOT / "_modules").glob("*.py") for entry in reference.read(path).entries]
-    internal = {entry.name for entry in entries if entry.internal}
-    assert "halvm.nodes" in internal
-    assert internal - released == set(), (
-        "each Salt function is a promise for good: put this one into hadb_core"
-    )

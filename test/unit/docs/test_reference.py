@@ -1,4 +1,4 @@
-"""docs/reference/ says what the docstrings say, in Markdown, and lists every function, state and runner."""
+"""docs/reference/ says what the docstrings say, in Markdown, and lists every public function, state and runner."""
 
 from __future__ import annotations
 
@@ -91,3 +91,13 @@ def test_a_module_of_several_files_has_one_introduction(tmp_path: Path) -> None:
     page = reference.pages(tmp_path)["thing.md"]
     assert "Things." in page and "Move it." in page
     assert "The second half." not in page
+
+
+def test_an_internal_function_is_on_no_page(tmp_path: Path) -> None:
+    (tmp_path / "_modules").mkdir()
+    internal = 'def wire():\n    """Internal. For the master."""\n'
+    (tmp_path / "_modules/thing.py").write_text(f'{internal}def move():\n    """Move it."""\n')
+    (tmp_path / "_modules/plumbing.py").write_text(internal)
+    made = reference.pages(tmp_path)
+    assert set(made) == {"README.md", "thing.md"}
+    assert not [name for name, text in made.items() if "wire" in text]
