@@ -4,40 +4,20 @@ The running Corosync (``running``, ``status``, ``pending``, ``reload``, ...) has
 in ``corosync_daemon.py``. Nothing in either starts or stops Corosync.
 """
 
-import base64
-import binascii
-import hashlib
-import os
-import tempfile
-from pathlib import Path
 from typing import Any
 
-import salt.utils.data
-
-from hadb_core import MANAGED, arguments, files
-from hadb_core.corosync import corosync_authkey, corosync_conf, corosync_plan, sealing
-from hadb_core.errors import CommandFailed, Refused, Unreadable
-from hadb_core.process import run
+from hadb_core import arguments
+from hadb_core.ops import corosync, corosync_files
+from hadb_minion import host
 
 __virtualname__ = "corosync"
-
-CONFIGURATION = "/etc/corosync/corosync.conf"
-
-# Written on the key's place in a copy that is only checked: the file is judged before the key was made.
-_CHECK_KEY = b"\0" * corosync_authkey.LEAST_BYTES
-# A repeated section adds to the first; to_stderr makes Corosync say what it does not like.
-_CHECK_SECTIONS = (
-    "totem {{\n\tkeyfile: {scratch}/authkey\n}}\nlogging {{\n\tto_stderr: yes\n}}\n"
-    # Its own directory is there only once the service has been started (Debian's 3.1.10).
-    "system {{\n\tstate_dir: {scratch}\n}}\n"
-)
 
 
 def __virtual__() -> str:
     return __virtualname__
 
 
-def configuration(path: str = CONFIGURATION) -> str | None:
+def configuration(path: str = corosync_files.CONFIGURATION) -> str | None:
     """Return the text of corosync.conf, ``None`` when there is no such file.
 
     path
@@ -49,7 +29,7 @@ def configuration(path: str = CONFIGURATION) -> str | None:
 
         salt 'db*' corosync.configuration
     """
-    return files.read(path)
+    return corosync_files.configuration(host(globals()), path)
 
 
 def parse(text: str | None = None) -> list[dict[str, Any]]:
@@ -68,7 +48,7 @@ def parse(text: str | None = None) -> list[dict[str, Any]]:
 
         salt db1 corosync.parse
     """
-    return corosync_conf.to_data(_tree(text))
+    return corosync_files.parse(host(globals()), text)
 
 
 def render(items: list[dict[str, Any]]) -> str:
@@ -85,7 +65,7 @@ def render(items: list[dict[str, Any]]) -> str:
 
         salt db1 corosync.render '[{"section": "totem", "items": [{"key": "version", "value": 2}]}]'
     """
-    return corosync_conf.render(corosync_conf.from_data(items))
+    return corosync_files.render(host(globals()), items)
 
 
 def diff(new: str, old: str | None = None) -> dict[str, Any]:
@@ -108,7 +88,7 @@ def diff(new: str, old: str | None = None) -> dict[str, Any]:
 
         salt db1 corosync.diff "$(cat corosync.conf.new)"
     """
-    return corosync_plan.report(_tree(old), corosync_conf.parse(new))
+    return corosync_files.diff(host(globals()), new, old)
 
 
 def validate(text: str | None = None) -> list[str]:
@@ -126,17 +106,7 @@ def validate(text: str | None = None) -> list[str]:
 
         salt 'db*' corosync.validate
     """
-    try:
-        tree = _tree(text)
-    except Unreadable as error:
-        return [str(error)]
-    found = corosync_plan.faults(tree)
-    if __salt__["corosync.installed"]():
-        try:
-            _judge(corosync_conf.render(tree))
-        except CommandFailed as error:
-            found.append(f"corosync -t: {error.err.strip() or error.out.strip()}")
-    return found
+    return corosync_files.validate(host(globals()), text)
 
 
 def check(text: str) -> None:
@@ -154,69 +124,7 @@ def check(text: str) -> None:
 
         salt db1 corosync.check "$(cat corosync.conf)"
     """
-    found = corosync_plan.faults(corosync_conf.parse(text))
-    if found:
-        raise Refused(f"corosync.conf is wrong: {'; '.join(found)}", "correct these lines")
-    _judge(text)
-
-
-def _tree(text: str | None) -> corosync_conf.Section:
-    if text is None:
-        text = configuration()
-    if text is None:
-        raise Unreadable(CONFIGURATION, "there is no such file")
-    return corosync_conf.parse(text)
-
-
-def _judge(text: str) -> None:
-    """Let Corosync itself judge a copy of the file."""
-    with tempfile.TemporaryDirectory(prefix="hadb-corosync-") as scratch:
-        key, file = Path(scratch, "authkey"), Path(scratch, "corosync.conf")
-        key.write_bytes(_CHECK_KEY)
-        file.write_text(text + _CHECK_SECTIONS.format(scratch=scratch), encoding="utf-8")
-        run(__salt__["cmd.run_all"], ["corosync", "-t", "-c", str(file)])
-
-
-def write_configuration(text: str, path: str = CONFIGURATION) -> None:
-    """Internal. Check a corosync.conf and put it in place; the running Corosync does not notice.
-
-    text
-        The whole file.
-    path
-        Where it goes.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 corosync.write_configuration "$(cat corosync.conf)"
-    """
-    if __salt__["corosync.installed"]():
-        check(text)
-    files.keep(path, MANAGED)
-    files.replace(path, text)
-
-
-def authkey() -> dict[str, Any] | None:
-    """Internal. Return ``{"fingerprint": sha256, "mode": 256, "root": True}`` of this node's key, ``None`` without one.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' corosync.authkey
-    """
-    path = Path(corosync_authkey.PATH)
-    try:
-        status = path.stat()
-        digest = hashlib.sha256(path.read_bytes()).hexdigest()
-    except FileNotFoundError:
-        return None
-    return {
-        "fingerprint": digest,
-        "mode": status.st_mode & 0o7777,
-        "root": status.st_uid == status.st_gid == 0,
-    }
+    corosync_files.check(host(globals()), text)
 
 
 def authkey_fingerprint() -> str | None:
@@ -228,8 +136,7 @@ def authkey_fingerprint() -> str | None:
 
         salt 'db*' corosync.authkey_fingerprint
     """
-    found = authkey()
-    return found["fingerprint"] if found else None
+    return corosync_files.authkey_fingerprint(host(globals()))
 
 
 def authkey_generate() -> str:
@@ -243,11 +150,7 @@ def authkey_generate() -> str:
 
         salt db1 corosync.authkey_generate
     """
-    if authkey():
-        raise Refused(
-            f"there is a key in {corosync_authkey.PATH}", "it is kept; give it to the other node instead"
-        )
-    return _write_key(os.urandom(corosync_authkey.NEW_BYTES))
+    return corosync_files.authkey_generate(host(globals()))
 
 
 def authkey_new(recipients: dict[str, str]) -> dict[str, str]:
@@ -262,8 +165,7 @@ def authkey_new(recipients: dict[str, str]) -> dict[str, str]:
 
         salt db1 corosync.authkey_new "{db2: '$(cat db2.pub)'}"
     """
-    key = os.urandom(corosync_authkey.NEW_BYTES)
-    return {node: sealing.seal(key, recipient) for node, recipient in recipients.items()}
+    return corosync_files.authkey_new(host(globals()), recipients)
 
 
 def minion_public_key() -> str:
@@ -275,7 +177,7 @@ def minion_public_key() -> str:
 
         salt db2 corosync.minion_public_key
     """
-    return sealing.public_key(_minion_key())
+    return corosync_files.minion_public_key(host(globals()))
 
 
 def authkey_export(recipient_pem: str) -> str:
@@ -290,11 +192,7 @@ def authkey_export(recipient_pem: str) -> str:
 
         salt db1 corosync.authkey_export "$(cat db2.pub)"
     """
-    try:
-        key = Path(corosync_authkey.PATH).read_bytes()
-    except FileNotFoundError:
-        raise Refused("there is no key on this node", "make one with corosync.authkey_generate") from None
-    return sealing.seal(key, recipient_pem)
+    return corosync_files.authkey_export(host(globals()), recipient_pem)
 
 
 @arguments.checked
@@ -313,85 +211,82 @@ def authkey_import(sealed: str, replace: bool = False) -> str:
 
         salt db2 corosync.authkey_import "$SEALED"
     """
-    key = sealing.unseal(sealed, _minion_key())
-    have = authkey_fingerprint()
-    if have and not replace and have != hashlib.sha256(key).hexdigest():
-        raise Refused(
-            f"this node has another key ({corosync_authkey.short(have)})",
-            f"if the other node's is right, stop pacemaker and corosync here and move {corosync_authkey.PATH} away",
-        )
-    return _write_key(key)
+    return corosync_files.authkey_import(host(globals()), sealed, replace)
 
 
-def authkey_pillar_fingerprint(pillar_key: str) -> str | None:
-    """Internal. Return the SHA-256 of the key in the pillar, ``None`` when the pillar has none.
+def running() -> bool:
+    """Return whether Corosync runs on this node, whoever started it.
 
-    pillar_key
-        Its place, such as ``hadb:corosync:authkey``; the value is base64.
+    The process table is asked and not Corosync, because one that hangs is running too. A blank node has no
+    Corosync, and perhaps not even pgrep.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt 'db*' corosync.authkey_pillar_fingerprint hadb:corosync:authkey
+        salt 'db*' corosync.running
     """
-    key = _pillar_key(pillar_key)
-    return hashlib.sha256(key).hexdigest() if key is not None else None
+    return corosync.running(host(globals()))
 
 
-def authkey_from_pillar(pillar_key: str) -> str:
-    """Internal. Write the key from the pillar and return its fingerprint.
+def pending() -> dict[str, Any]:
+    """Return what the file says and the running Corosync does not do yet.
 
-    pillar_key
-        Its place, such as ``hadb:corosync:authkey``; the value is base64.
-
-    Refused while Corosync runs with another key.
+    ``{"running": True, "version": "3.1.9", "file": "<sha256>", "impact": "none" | "reload" | "restart", "changes":
+    {path: {"old": ..., "new": ...}}}``. The version is that of the running program, which may be older than the installed
+    one. ``device_due`` is added where ``corosync-qdevice`` has to start or to end. When Corosync does not run nothing is pending.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt 'db*' corosync.authkey_from_pillar hadb:corosync:authkey
+        salt 'db*' corosync.pending
     """
-    key = _pillar_key(pillar_key)
-    if key is None:
-        raise Refused(f"the pillar has no {pillar_key}", "add it, or let hadb.orch make a key")
-    # The same question as the state's, asked again at the last moment.
-    corosync_authkey.plan_node(authkey(), hashlib.sha256(key).hexdigest(), pillar_key, running=__salt__["corosync.running"]())
-    return _write_key(key)
+    return corosync.pending(host(globals()))
 
 
-def authkey_secure() -> None:
-    """Internal. Make this node's key readable by root only.
+def reload() -> None:
+    """Make Corosync read its file again, **on every node of the cluster** (corosync-cfgtool(8), ``-R``).
+
+    Refused while the file asks for something that only a restart can do. Raises an error when Corosync does not take
+    the file. Both nodes must run the same version of Corosync; the state ``corosync.loaded`` looks at that first.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt 'db*' corosync.authkey_secure
+        salt db1 corosync.reload
     """
-    Path(corosync_authkey.PATH).chmod(corosync_authkey.MODE)
-    os.chown(corosync_authkey.PATH, 0, 0)
+    corosync.reload(host(globals()))
 
 
-def _pillar_key(pillar_key: str) -> bytes | None:
-    # Salt 3008 masks pillar.get; __pillar__ itself is not masked.
-    value = salt.utils.data.traverse_dict_and_list(__pillar__, pillar_key)
-    if not value:
-        return None
-    try:
-        return base64.b64decode("".join(str(value).split()), validate=True)
-    except binascii.Error:
-        raise Refused(
-            f"{pillar_key} in the pillar is not base64", "write `base64 /etc/corosync/authkey`"
-        ) from None
+def membership() -> dict[str, Any]:
+    """Return who is in the cluster and over which links, as this node sees it.
+
+    ``{"running": False}`` when Corosync does not run, else see
+    :func:`hadb_core.corosync.corosync_runtime.membership`. Raises an error when Corosync runs and does not answer.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' corosync.membership
+    """
+    return corosync.membership(host(globals()))
 
 
-def _minion_key() -> bytes:
-    return Path(__opts__["pki_dir"], "minion.pem").read_bytes()
+def status() -> dict[str, Any]:
+    """Return everything that Corosync says about itself: who is in the cluster, links, ring and quorum.
 
+    ``{"running": False}`` when Corosync does not run, else what ``membership`` returns and ``ring_id``, ``votes``
+    (``expected``, ``highest_expected``, ``total``, ``quorum``), ``flags``, ``token_lost`` (how often since its
+    start) and ``version``; each link's ``peers`` have ``connected``, ``mtu`` (bytes), ``latency``
+    (microseconds) and ``down_count``. Raises an error when Corosync runs and does not answer.
 
-def _write_key(key: bytes) -> str:
-    corosync_authkey.check_size(key)
-    files.replace(corosync_authkey.PATH, key, mode=corosync_authkey.MODE)
-    return hashlib.sha256(key).hexdigest()
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' corosync.status
+    """
+    return corosync.status(host(globals()))

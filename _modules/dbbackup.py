@@ -4,33 +4,11 @@ A backup is a directory that a server can start from. It gets its name when it i
 written to afterwards.
 """
 
-import datetime
-from pathlib import Path
 from typing import Any
 
-from hadb_core import arguments, files, notices
-from hadb_core.backup import job
-from hadb_core.backup.restore import replaced, staging
-from hadb_core.backup.routes import recovery
-from hadb_core.backup.save import archive, making
-from hadb_core.backup.servers import trial
-from hadb_core.backup.store import (
-    attempts,
-    binlog,
-    continuity,
-    health,
-    instance,
-    manifest,
-    room,
-    settings,
-    share,
-    timelines,
-)
-from hadb_core.backup.store.progress import teller
-from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET
-from hadb_core.backup.tables import kept
-from hadb_core.effects import attributes, turn
-from hadb_core.errors import NotReady
+from hadb_core import arguments
+from hadb_core.ops import backup_copies, backup_jobs, backups, restores
+from hadb_minion import host
 
 __virtualname__ = "dbbackup"
 
@@ -40,13 +18,11 @@ def __virtual__() -> str:
 
 
 @arguments.checked
-@share.errors_as_messages()
-@turn.scope()
 def make(
     directory: str,
     keep: int = 7,
-    config: str = CONFIG,
-    socket: str = SOCKET,
+    config: str = restores.CONFIG,
+    socket: str = restores.SOCKET,
     test: bool = False,
     progress: bool = False,
 ) -> dict[str, Any]:
@@ -73,14 +49,7 @@ def make(
 
         salt db1 dbbackup.make /backup
     """
-    if not __salt__["dbinstance.ping"](socket):
-        return {"skipped": "the database does not run on this node"}
-    run_all = __salt__["cmd.run_all"]
-    if test:
-        size = making.size_of(instance.running(run_all, socket))
-        return {"would": f"back up about {size >> 20} MiB to {directory}"}
-    site = settings.read()._replace(directory=directory, keep=keep, config=config, socket=socket)
-    return job.back_up(run_all, site, teller(__salt__, progress))
+    return backups.make(host(globals()), directory, keep, config, socket, test, progress)
 
 
 def available(directory: str) -> dict[str, Any]:
@@ -95,10 +64,10 @@ def available(directory: str) -> dict[str, Any]:
 
         salt 'db*' dbbackup.available /backup
     """
-    return {name: dict(one.about) for name, one in share.catalog(directory).backups.items()}
+    return backups.available(host(globals()), directory)
 
 
-def catalog(directory: str, datadir: str = DATADIR) -> dict[str, Any]:
+def catalog(directory: str, datadir: str = restores.DATADIR) -> dict[str, Any]:
     """Return what this node could restore.
 
     directory, datadir
@@ -115,11 +84,7 @@ def catalog(directory: str, datadir: str = DATADIR) -> dict[str, Any]:
 
         salt db1 dbbackup.catalog /backup
     """
-    able = recovery.of(__salt__["cmd.run_all"], directory, datadir, note=False)
-    return {
-        **able.summary(),
-        "kept": [*replaced.listed(Path(datadir)), *kept.listed(able.site.socket, Path(datadir))],
-    }
+    return backups.catalog(host(globals()), directory, datadir)
 
 
 def last() -> dict[str, Any]:
@@ -131,11 +96,10 @@ def last() -> dict[str, Any]:
 
         salt 'db*' dbbackup.last
     """
-    return attempts.last()
+    return backups.last(host(globals()))
 
 
-@turn.scope()
-def prove(path: str, config: str = CONFIG) -> bool:
+def prove(path: str, config: str = restores.CONFIG) -> bool:
     """Verify a backup's checksums and start a server from a copy of it. Raises with what is wrong.
 
     path
@@ -149,81 +113,245 @@ def prove(path: str, config: str = CONFIG) -> bool:
 
         salt db1 dbbackup.prove /backup/2026-12-20T023000Z
     """
-    run_all, backup = __salt__["cmd.run_all"], Path(path)
-    turn.take(Path(settings.LOCK), within=0)
-    trial.discard()
-    try:
-        draft = making.draft_in(backup.parent, manifest.read(backup).filesystem)
-    except (OSError, ValueError) as error:
-        raise manifest.Damaged(f"{path} is no backup: {error}") from None
-    with files.scratch(draft) as copy:
-        room.Disk(copy).require(room.length(backup))
-        with staging.opened(run_all, backup, room.Disk(copy), config, teller(__salt__, False)):
-            return True
+    return backups.prove(host(globals()), path, config)
 
 
-def logged(directory: str, log: dict[str, Any], datadir: str = DATADIR) -> str:
-    """Internal. Return up to when this node has the binlogs that go on from a backup, as ISO time; else nothing.
+@arguments.checked
+def copy(
+    directory: str,
+    name: str = "",
+    until: str = "",
+    remove: bool = False,
+    datadir: str = restores.DATADIR,
+    config: str = restores.CONFIG,
+    test: bool = False,
+    progress: bool = False,
+) -> dict[str, Any]:
+    """Start a read-only server without network from a backup, beside the live one. It ends after a day.
 
-    directory, datadir
-        As for :func:`catalog`.
-    log
-        What ``dbbackup.available`` says of the backup's ``log``.
+    directory, name, until, datadir, config, test, progress
+        As for ``dbbackup.restore``.
+    remove
+        Instead end that server and remove its files.
 
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' dbbackup.logged /backup '{place: log-0b1e-first, file: binlog.000004}'
-    """
-    able = recovery.of(__salt__["cmd.run_all"], directory, datadir, note=False)
-    leg = timelines.Leg(log["place"], binlog.Position(binlog.number(log["file"]), 0), None)
-    end = continuity.Logs(able.catalog, able.instance, quick=True).follow(leg).through
-    return datetime.datetime.fromtimestamp(end, datetime.timezone.utc).isoformat() if end else ""
-
-
-def unsaved(socket: str = SOCKET) -> list[str]:
-    """Internal. Return why the binlog of this node's database is not archived, and what to do; nothing where it is.
-
-    socket
-        The server's local socket.
+    Returns what ``dbbackup.restore`` does, and ``place`` and ``client``: where the files are, and the command
+    that logs in. With ``remove``, ``{"removed": whether there was a copy}``.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt 'db*' dbbackup.unsaved
+        salt db1 dbbackup.copy /backup until=now
     """
-    if not __salt__["dbinstance.ping"](socket):
-        return []
-    if not instance.running(__salt__["cmd.run_all"], socket).basename:
-        return [health.UNLOGGED.found, health.UNLOGGED.remedy]
-    said = attributes.asked(__salt__["cmd.run_all"], notices.BACKUP)
-    found = notices.read(said) if said else [notices.NO_ARCHIVER]
-    return [part for one in found if one.code.startswith("archive-") for part in (one.found, one.remedy)]
+    return backup_copies.copy(
+        host(globals()), directory, name, until, remove, datadir, config, test, progress
+    )
 
 
-def follow(directory: str, socket: str = SOCKET) -> dict[str, str]:
-    """Internal. Tell the ``hadb-log.service`` of release 0.1.0 what to fetch, until ``state.apply hadb`` replaces it.
+@arguments.checked
+def offsite(test: bool = False, new_repository: bool = False) -> dict[str, Any]:
+    """Copy this cluster's backups and binlogs to its restic repository. Call it on the node that has the volume.
 
-    directory, socket
-        As for :func:`make`.
+    test
+        Only list the snapshots.
+    new_repository
+        If the earlier copies are not in the repository, go on without them. Where there is none, initialise one.
+
+    Returns ``snapshots``, a line for each by its id, and the id of the new one as ``saved``, or with ``test``
+    ``warnings``.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt db1 dbbackup.follow /backup
+        salt db1 dbbackup.offsite
     """
-    run_all, known = __salt__["cmd.run_all"], share.catalog(directory)
-    volume = instance.running(run_all, socket)
-    here = instance.look(volume, known)
-    if not here or not volume.basename:
-        raise NotReady(health.UNLOGGED.found, health.UNLOGGED.remedy)
-    archive.Archiver(run_all, known.directory, socket).catch_up(here)
-    newest = known.directory / here.timeline.name / here.logs[-1].name
-    # That unit fetches it from its beginning; until it has, this is the copy.
-    newest.replace(f"{newest}~")
-    fetched = {"place": str(newest.parent), "first": newest.name}
-    files.replace("/run/hadb-log.conf", "".join(f"{name}={value}\n" for name, value in fetched.items()))
-    return fetched
+    return backup_copies.offsite(host(globals()), test, new_repository)
+
+
+@arguments.checked
+def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dict[str, Any]:
+    """Add to the backup directory what a snapshot in the restic repository has and it lacks.
+
+    snapshot
+        Its id; default: the cluster's newest.
+    test, progress
+        As for ``dbbackup.restore``.
+
+    Returns the ``snapshot`` in words, ``warnings``, and ``backups``: those that were fetched.
+    A dry run has ``bytes`` too.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.fetch
+    """
+    return backup_copies.fetch(host(globals()), snapshot, test, progress)
+
+
+@arguments.checked
+def restore(
+    directory: str,
+    name: str = "",
+    replace: bool = False,
+    datadir: str = restores.DATADIR,
+    mount_point: str = "/dbmnt",
+    user: str = "mysql",
+    config: str = restores.CONFIG,
+    socket: str = restores.SOCKET,
+    until: str = "",
+    test: bool = False,
+    progress: bool = False,
+    allow_damaged: bool = False,
+) -> dict[str, Any]:
+    """Restore all that a backup holds, accounts included. Call it on the node that has the volume.
+
+    directory, name
+        Where backups are kept, and which one; default: the newest of this database's history.
+    replace
+        Also where the database holds tables already, or does not run, so that nobody knows.
+    datadir, mount_point, user, config, socket
+        Of the server.
+    until
+        Replay binlogs up to this moment, ``2026-12-20T14:05:00+00:00``, through the commit of this GTID,
+        or with ``now`` all of them.
+    test
+        Dry run: verify backup and binlogs, and change nothing.
+    progress
+        Tell the master how far it is.
+    allow_damaged
+        Also from a backup with damaged tables, or through a statement that gives other values in a replay.
+
+    The copy is made and tried, and gets the pillar's access, while the database runs. The downtime is one stop and one
+    start. Returns
+    ``name`` and ``origin`` of the backup, ``through`` (the moment that the data is of, in seconds since 1970),
+    ``latest`` (no commit is left out), ``incomplete`` (a setting has kept commits out of the binlog), ``warnings``,
+    ``downtime``, ``old``, where the old data is, and ``half_restored``: the databases that another restore was loading
+    at that moment. ``contents`` has for each database its ``tables`` and ``rows``, ``before`` and ``after``, and the
+    tables that are ``gone`` or ``emptied``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.restore /backup
+    """
+    return restores.restore(
+        host(globals()),
+        directory,
+        name,
+        replace,
+        datadir,
+        mount_point,
+        user,
+        config,
+        socket,
+        until,
+        test,
+        progress,
+        allow_damaged,
+    )
+
+
+@arguments.checked
+def undo(
+    directory: str,
+    datadir: str = restores.DATADIR,
+    mount_point: str = "/dbmnt",
+    socket: str = restores.SOCKET,
+    test: bool = False,
+    dump: str = "",
+    allow_damaged: bool = False,
+    remove: bool = False,
+) -> dict[str, Any]:
+    """Bring back the data that the last whole restore has put aside. Called again, it undoes that, or finishes it.
+
+    directory, datadir, mount_point, socket, test
+        As for :func:`restore`.
+    dump
+        Instead bring back the databases that :func:`restore_database` has kept under this name, or that a release up
+        to 1.3 has saved in this file. If the file is incomplete, this loads what it has, and fails with what it lacks.
+    allow_damaged
+        As for :func:`restore_database`. Also where the old data cannot be given the pillar's access beforehand.
+    remove
+        Instead drop the databases that are kept under the name ``dump``.
+
+    Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime``, ``warnings``
+    and ``contents``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.undo /backup
+    """
+    return restores.undo(
+        host(globals()), directory, datadir, mount_point, socket, test, dump, allow_damaged, remove
+    )
+
+
+@arguments.checked
+def restore_database(
+    directory: str,
+    database: str | list[str],
+    name: str = "",
+    replace: bool = False,
+    config: str = restores.CONFIG,
+    socket: str = restores.SOCKET,
+    test: bool = False,
+    progress: bool = False,
+    until: str = "",
+    allow_damaged: bool = False,
+) -> dict[str, Any]:
+    """Restore one database or several, on the node where the server runs; all others stay as they are.
+
+    directory, name, config, socket, test, progress, until
+        As for :func:`restore`.
+    database
+        Its name; several as a list, or with commas.
+    replace
+        Also where they have tables. Those are kept on the volume, in databases of another name.
+    allow_damaged
+        As for :func:`restore`. Also where an old table is too damaged to be kept, or rows would lose their parent in
+        another database.
+
+    The new tables are loaded beside the old ones, and exchanged for them in one statement. Returns what
+    :func:`restore` does; ``old`` is the name for :func:`undo`, or ``""``, and ``old_bytes`` its size. With
+    ``stops_early``, ``until=now`` has ended before an unfinished restore of release 1.3 or older.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.restore_database /backup glance
+    """
+    return restores.restore_database(
+        host(globals()),
+        directory,
+        database,
+        name,
+        replace,
+        config,
+        socket,
+        test,
+        progress,
+        until,
+        allow_damaged,
+    )
+
+
+@arguments.checked
+def running(wait: int = 0) -> dict[str, str]:
+    """Return the backup or restore that runs on this node as ``{"found": ..., "remedy": ...}``, nothing if none does.
+
+    wait
+        Seconds to wait at most for its end.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbbackup.running wait=3600
+    """
+    return backup_jobs.running(host(globals()), wait)

@@ -9,22 +9,17 @@ from collections.abc import Sequence
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.database import db_accounts, db_audit, db_facts
-from hadb_core.effects import db_client, db_contents
-from hadb_core.errors import Refused
-from hadb_core.findings import Finding
-from hadb_core.pillar import access as pillar_access
+from hadb_core.ops import accounts as accounts_ops
+from hadb_minion import host
 
 __virtualname__ = "dbcontent"
-
-SOCKET = "/run/mysqld/mysqld.sock"
 
 
 def __virtual__() -> str:
     return __virtualname__
 
 
-def databases(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
+def databases(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[str, Any]:
     """Return the databases: ``{"nova": {"charset": ..., "collation": ...}}``.
 
     flavour, socket
@@ -36,12 +31,10 @@ def databases(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbcontent.databases
     """
-    return dict(
-        db_facts.databases(db_client.query(__salt__["cmd.run_all"], db_facts.DATABASES, socket))["databases"]
-    )
+    return accounts_ops.databases(host(globals()), flavour, socket)
 
 
-def accounts(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
+def accounts(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[str, Any]:
     """Return the accounts: ``{"nova@%": {"plugin": ..., "open": ...}}``; ``open`` needs no password.
 
     flavour, socket
@@ -53,13 +46,10 @@ def accounts(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbcontent.accounts
     """
-    return {
-        who: {"plugin": one["plugin"], "open": one["open"]}
-        for who, one in _summaries(flavour, socket).items()
-    }
+    return accounts_ops.accounts(host(globals()), flavour, socket)
 
 
-def grants(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
+def grants(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[str, Any]:
     """Return the grants on whole databases: ``{"nova@%": {"nova": ["ALL PRIVILEGES"]}}``; ``*`` is every database.
 
     flavour, socket
@@ -71,7 +61,7 @@ def grants(flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbcontent.grants
     """
-    return {who: one["grants"] for who, one in _summaries(flavour, socket).items()}
+    return accounts_ops.grants(host(globals()), flavour, socket)
 
 
 @arguments.checked
@@ -92,31 +82,4 @@ def access(apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, An
 
         salt db1 dbcontent.access
     """
-    faults = __salt__["hadb.faults"]()
-    if faults:
-        raise Refused("\n".join(faults))
-    document = __salt__["hadb.document"]()
-    database, run_all = document["database"], __salt__["cmd.run_all"]
-    server = db_contents.Server(run_all, database["socket"], database["flavour"])
-    if not db_client.ping(run_all, server.socket):
-        raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
-    target = pillar_access.wanted(database, __pillar__)
-    found: list[Finding] = []
-    if close:
-        facts = server.read()[1]
-        target = pillar_access.closing(target, close, facts.accounts)
-        found += db_audit.spared(facts, target)
-    done = server.converge(database["datadir"], target, test=not apply)
-    survey = server.survey(target)
-    found += server.findings(survey, [vip["address"] for vip in document["vips"].values()])
-    return {
-        "accounts": db_audit.listing(survey.facts.accounts, target),
-        "changes": done["changes"],
-        "failures": [] if done["result"] is not False else done["comment"].split("\n"),
-        "warnings": list(map(str, found)),
-    }
-
-
-def _summaries(flavour: str, socket: str) -> dict[str, dict[str, Any]]:
-    found = db_contents.accounts(__salt__["cmd.run_all"], socket, flavour)
-    return {str(one): db_accounts.summary(one) for one in found if one.methods}
+    return accounts_ops.access(host(globals()), apply, close)

@@ -5,173 +5,20 @@ account. SQL travels by standard input. Passwords never leave this process: what
 is the form that it stores (see ``hadb_core.database.db_password``).
 """
 
-import contextlib
-import datetime
-import json
-import os
-import pathlib
-import pwd
-import shutil
 from typing import Any
 
-from hadb_core import files, untrusted
-from hadb_core.database import (
-    db_config,
-    db_datadir,
-    db_facts,
-    db_pending,
-    db_server,
-)
-from hadb_core.effects import db_client, places, processes, server_paths
-from hadb_core.effects.private_server import PrivateServer
-from hadb_core.errors import CommandFailed, Refused, Unreadable
-from hadb_core.pillar import document
-from hadb_core.process import runner
+from hadb_core import arguments
+from hadb_core.ops import server, server_online
+from hadb_minion import host
 
 __virtualname__ = "dbinstance"
-
-SOCKET = "/run/mysqld/mysqld.sock"
-CONFIG = "/etc/hadb/my.cnf"
-_SECONDS_TO_INITIALISE = 600  # 4 s on an idle lab node; a busy SAN is slower
-_SECONDS_TO_START = 300  # crash recovery of a 96 MiB redo log took seconds; decision 0022 has slower ones
-_SECONDS_TO_STOP = 120  # what the cluster's own stop operation gets
-_LOG = 65536  # bytes of the server's log that tell whether its disk is full
-_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
     return __virtualname__
 
 
-def _query(sql: str, socket: str) -> list[dict[str, Any]]:
-    return db_client.query(__salt__["cmd.run_all"], sql, socket)
-
-
-def place(datadir: str, mount_point: str) -> dict[str, Any]:
-    """Internal. Return what is at a data directory: ``{"mounted", "entries", "signs", "owner", "partial"}``.
-
-    datadir, mount_point
-        The data directory, and where the volume that carries it is mounted.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' dbinstance.place /dbmnt/mysql /dbmnt
-    """
-    there = pathlib.Path(datadir)
-    found, draft = there.is_dir(), pathlib.Path(db_datadir.partial_of(datadir, mount_point))
-    is_root = db_datadir.is_mount_point(datadir, mount_point)
-    names = sorted(entry.name for entry in there.iterdir()) if found else []
-    return {
-        "mounted": bool(places.mounted(mount_point)),
-        "entries": [name for name in names if not is_root or name not in db_datadir.HOUSEKEEPING] if found else None,
-        "signs": [sign for sign in db_datadir.SIGNS.values() if (there / sign).exists()],
-        "owner": there.stat().st_uid if found else None,
-        "partial": draft.exists(),
-        **({"moving": True} if is_root and _is_complete(draft) else {}),
-    }
-
-
-def user_id(user: str) -> int | None:
-    """Internal. Return a user's uid, ``None`` if there is no such user.
-
-    user
-        Its name.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' dbinstance.user_id mysql
-    """
-    try:
-        return pwd.getpwnam(user).pw_uid
-    except KeyError:
-        return None
-
-
-def initialise(datadir: str, flavour: str, user: str = "mysql", config: str = CONFIG) -> None:
-    """Internal. Make an instance: nobody can log in but root over the socket, there is no test database.
-
-    datadir
-        Missing or empty. The instance is made beside it and renamed when complete, so a run that
-        is cut off leaves no data directory that looks usable.
-    flavour
-        ``mariadb`` or ``mysql``.
-    user
-        The account that runs the server.
-    config
-        The option file; sizes that cannot be changed later come from it.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.initialise /dbmnt/mysql mariadb
-    """
-    draft, account = _draft(datadir), pwd.getpwnam(user)
-    is_root = draft.parent == pathlib.Path(datadir)
-    if not (is_root and _is_complete(draft)):
-        _make(draft, flavour, account, config)
-    if is_root:
-        os.chown(datadir, account.pw_uid, account.pw_gid)
-        for entry in sorted(draft.iterdir(), key=lambda entry: entry.name == db_datadir.MARKER):
-            entry.rename(draft.parent / entry.name)
-        draft.rmdir()
-    else:
-        draft.rename(datadir)
-    server_paths.make_on_volume(db_config.needs(files.read(config) or ""), account)
-    _run(["sync", "--file-system", datadir])
-
-
-def _draft(datadir: str) -> pathlib.Path:
-    return pathlib.Path(db_datadir.partial_of(datadir, datadir if places.mounted(datadir) else ""))
-
-
-def _is_complete(draft: pathlib.Path) -> bool:
-    return (draft / db_datadir.MARKER).exists() and not (draft / db_datadir.PARTIAL).exists()
-
-
-def _make(draft: pathlib.Path, flavour: str, account: pwd.struct_passwd, config: str) -> None:
-    draft.mkdir(mode=0o700)
-    (draft / db_datadir.PARTIAL).touch()
-    os.chown(draft, account.pw_uid, account.pw_gid)
-    _run(db_server.initialise(flavour, str(draft), account.pw_name, _prepared(draft, account, config)), timeout=_SECONDS_TO_INITIALISE)
-    if flavour == "mysql":
-        _start(str(draft), flavour, config)
-        db_client.execute(__salt__["cmd.run_all"], db_server.ROOT_BY_SOCKET, db_server.SOCKET)
-        release()
-    found = place(str(draft), "/")
-    if db_datadir.flavour_in(db_datadir.Place(True, found["entries"], found["signs"])) != flavour:
-        raise Unreadable(f"{flavour}'s initialisation", f"{draft} holds no complete instance afterwards")
-    os.chown(draft, account.pw_uid, account.pw_gid)
-    files.replace(draft / db_datadir.MARKER, json.dumps({"made by": "hadb", "flavour": flavour}) + "\n")
-    (draft / db_datadir.PARTIAL).unlink()
-    # On the volume before it has its name, and the name before anybody is told.
-    _run(["sync", "--file-system", str(draft)])
-
-
-def discard_partial(datadir: str) -> None:
-    """Internal. Remove what an interrupted :func:`initialise` left beside ``datadir``, and nothing else.
-
-    datadir
-        The data directory; what lies beside it is removed, unless a process uses it (``Refused``).
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.discard_partial /dbmnt/mysql
-    """
-    draft = _draft(datadir)
-    pids = processes.naming(str(draft))
-    if pids:
-        raise Refused(f"{draft} is still used by process {', '.join(map(str, pids))}", "wait until it has ended")
-    shutil.rmtree(draft)
-
-
-def ping(socket: str = SOCKET, datadir: str = "") -> bool:
+def ping(socket: str = server.SOCKET, datadir: str = "") -> bool:
     """Return whether a server answers on a local socket; raises if it answers with an error.
 
     socket
@@ -185,64 +32,10 @@ def ping(socket: str = SOCKET, datadir: str = "") -> bool:
 
         salt 'db*' dbinstance.ping
     """
-    served = db_client.ping(__salt__["cmd.run_all"], socket)
-    if served and datadir and served.rstrip("/") != datadir.rstrip("/"):
-        raise Refused(f"the server on {socket} has its data in {served}, not in {datadir}",
-                      "find out who started it; only the cluster may start a server here")
-    return bool(served)
+    return server.ping(host(globals()), socket, datadir)
 
 
-def serve(
-    datadir: str, flavour: str, socket: str = SOCKET, pid_file: str = "/run/mysqld/mysqld.pid", config: str = CONFIG
-) -> str:
-    """Internal. Return a socket on which the instance answers; start a temporary server if none runs.
-
-    The temporary server listens on a private socket only and ends by itself after half an hour,
-    also when this run is killed. It is refused where the cluster manages the database.
-
-    datadir, flavour, config
-        As in :func:`initialise`.
-    socket, pid_file
-        Of the server that the cluster runs.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.serve /dbmnt/mysql mariadb
-    """
-    if ping(socket, datadir):
-        return socket
-    pid = processes.pid_in(pid_file)
-    if pid and processes.name(pid) in db_server.NAMES:
-        raise Refused(f"process {pid} of {pid_file} does not answer on {socket}",
-                      "it is starting, recovering or hung: wait, or see the error log")
-    if _cluster_manages(datadir):
-        raise Refused("the cluster manages the database, and it does not run on this node",
-                      "run this where it runs, or start it: crm resource start")
-    _start(datadir, flavour, config)
-    return db_server.SOCKET
-
-
-def release() -> None:
-    """Internal. Shut the temporary server of :func:`serve` down cleanly, if there is one.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.release
-    """
-    PrivateServer(db_server.DIRECTORY).stop(_SECONDS_TO_STOP)
-    place = pathlib.Path(db_server.DIRECTORY)
-    for entry in place.glob("*"):
-        if not entry.name.startswith(db_server.TRIAL):
-            entry.unlink()
-    with contextlib.suppress(OSError):  # a trial is under way, or there is no directory
-        place.rmdir()
-
-
-def health(socket: str = SOCKET) -> dict[str, Any]:
+def health(socket: str = server.SOCKET) -> dict[str, Any]:
     """Return ``{"ok": bool, "error": text, "version": ..., "upgrade_due": bool, "full": text, ...}`` of the local server.
 
     ``upgrade_due``: the system tables are of an older MariaDB; run ``dbinstance.upgrade`` on this node. ``full``: what
@@ -257,19 +50,10 @@ def health(socket: str = SOCKET) -> dict[str, Any]:
 
         salt 'db*' dbinstance.health
     """
-    try:
-        row = _query(db_facts.HEALTH, socket)[0]
-    except CommandFailed as error:
-        return {"ok": False, "error": error.err or error.out}
-    except Refused as error:
-        return {"ok": False, "error": str(error)}
-    notes = [pathlib.Path(row["datadir"], name) for name in db_facts.UPGRADE_FILES]
-    made = next(filter(None, map(untrusted.text, notes)), "")
-    return {"ok": True, "error": "", **row, "upgrade_due": db_facts.upgrade_due(made, row["version"]),
-            "full": db_facts.full(files.end(row.get("log") or "", _LOG), datetime.datetime.now().astimezone())}
+    return server.health(host(globals()), socket)
 
 
-def durability(socket: str = SOCKET) -> dict[str, Any]:
+def durability(socket: str = server.SOCKET) -> dict[str, Any]:
     """Return whether the running settings keep acknowledged commits: ``{"safe", "faults", "settings"}``.
 
     socket
@@ -281,10 +65,12 @@ def durability(socket: str = SOCKET) -> dict[str, Any]:
 
         salt db1 dbinstance.durability
     """
-    return db_facts.durability(_query(db_facts.DURABILITY, socket)[0])
+    return server.durability(host(globals()), socket)
 
 
-def pending(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb") -> dict[str, Any]:
+def pending(
+    config: str = server.CONFIG, socket: str = server.SOCKET, flavour: str = "mariadb"
+) -> dict[str, Any]:
     """Return what the option file says and the running server does not do yet: ``{name: {"file", "in_force"}}``.
 
     A setting that was taken out of the file has ``(default)`` there.
@@ -300,13 +86,7 @@ def pending(config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb"
 
         salt db1 dbinstance.pending
     """
-    if not ping(socket):
-        return {"error": "The database does not run on this node. `crm_mon -1` shows where it runs: ask there."}
-    rows = _query(db_facts.VARIABLES[flavour], socket)
-    in_force = {row["name"].lower(): row["value"] for row in rows}
-    given = [row["name"].lower() for row in rows if row.get("given")] + db_client.set_online(socket)
-    text = files.text(config)
-    return db_pending.shown(db_pending.removed(text, in_force, given) | db_pending.pending(text, in_force))
+    return server.pending(host(globals()), config, socket, flavour)
 
 
 def reachable(
@@ -334,8 +114,7 @@ def reachable(
 
         salt db2 dbinstance.reachable 10.20.0.50 3306 nova hadb:database:accounts:nova:password
     """
-    password = document.secret(__pillar__, password_key)
-    return db_client.reachable(__salt__["cmd.run_all"], host, int(port), account, password, int(timeout), zone)
+    return server.reachable(host(globals()), host, port, account, password_key, timeout, zone)
 
 
 def versions() -> dict[str, str]:
@@ -347,38 +126,66 @@ def versions() -> dict[str, str]:
 
         salt 'db*' dbinstance.versions
     """
-    found = {"server": db_client.which(("mariadbd", "mysqld")), "client": db_client.which(("mariadb", "mysql"))}
-    return {what: _run([path, "--version"]).out.strip() for what, path in found.items() if path}
+    return server.versions(host(globals()))
 
 
-def _start(datadir: str, flavour: str, config: str) -> None:
-    release()
-    directory = pathlib.Path(db_server.DIRECTORY)
-    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    account = pwd.getpwuid(pathlib.Path(datadir).stat().st_uid)
-    untrusted.share(directory, account.pw_gid)
-    program = db_client.which(("mariadbd", "mysqld") if flavour == "mariadb" else ("mysqld",))
-    config = _prepared(pathlib.Path(datadir), account, config)
-    server, run_all = PrivateServer(db_server.DIRECTORY), __salt__["cmd.run_all"]
-    limit = [f"--kill-after={db_server.GRACE}", str(db_server.LIFETIME)]
-    server.start(run_all, limit, [program, f"--defaults-file={config}", f"--datadir={datadir}", f"--user={account.pw_name}"])
-    server.wait(run_all, _SECONDS_TO_START)
+@arguments.checked
+def settle(
+    config: str = server.CONFIG, socket: str = server.SOCKET, flavour: str = "mariadb", test: bool = False
+) -> dict[str, Any]:
+    """Internal. Apply those settings of the option file that need no restart of the server.
+
+    config, socket, flavour
+        As for ``pending``.
+    test
+        Dry run: only say what would be done.
+
+    Returns ``{"done": {name: {"file", "in_force"}}, "left": {name: {"file", "in_force"}}}``: what is left waits for the
+    server's next start. ``adjusted`` has those that the server has cut or rounded: no start changes that.
+    Raises an error where no server runs.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbinstance.settle
+    """
+    return server_online.settle(host(globals()), config, socket, flavour, test)
 
 
-def _prepared(datadir: pathlib.Path, account: pwd.struct_passwd, config: str) -> str:
-    """Return the option file for a data directory, which may be a draft, and make the directories that it needs."""
-    text = files.read(config) or ""
-    fitted = db_config.for_draft(text, str(datadir))
-    server_paths.make_on_volume(db_config.needs(fitted), account)
-    if fitted == text:
-        return config
-    files.replace(f"{db_server.DIRECTORY}/my.cnf", fitted, mode=db_config.MODE, owner=(0, account.pw_gid))
-    return f"{db_server.DIRECTORY}/my.cnf"
+@arguments.checked
+def upgrade(socket: str = server.SOCKET, test: bool = False) -> bool:
+    """Finish a major upgrade of MariaDB with ``mariadb-upgrade``, and return whether that was due.
+
+    socket
+        The server's local socket. MySQL upgrades its tables by itself.
+    test
+        Dry run: only return whether it is due.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbinstance.upgrade
+    """
+    return server_online.upgrade(host(globals()), socket, test)
 
 
-def _cluster_manages(datadir: str) -> bool:
-    program = db_client.which(("cibadmin",))
-    if not program:
-        return False
-    query = f"//primitive[instance_attributes/nvpair[@name='datadir' and @value='{datadir}']]"
-    return _run([program, "--query", "--xpath", query], answers=(0, *db_server.NOT_MANAGED)).code == 0
+@arguments.checked
+def drain(socket: str = server.SOCKET, test: bool = False) -> None:
+    """Prepare the server for a short stop: refuse while a long transaction runs, and flush its dirty pages.
+
+    socket
+        The server's local socket. Where no server answers there is nothing to do.
+    test
+        Dry run: only refuse.
+
+    Clients work on meanwhile. ``salt-run hadb.switchover`` calls it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbinstance.drain test=True
+    """
+    server_online.drain(host(globals()), socket, test)

@@ -3,28 +3,19 @@
 The key is read from the pillar or from its file here, and is in no argument and no answer.
 """
 
-import grp
-from pathlib import Path
 from typing import Any
 
-from hadb_core import files
-from hadb_core.database import db_tls, pem
-from hadb_core.effects import db_client
-from hadb_core.errors import Invalid
-from hadb_core.pillar import document
+from hadb_core.ops import server_tls
+from hadb_minion import host
 
 __virtualname__ = "dbtls"
-
-# Touched when the running server has read the files.
-_LOADED = Path("/run/hadb/tls-loaded")
-_SOCKET = "/run/mysqld/mysqld.sock"
 
 
 def __virtual__() -> str:
     return __virtualname__
 
 
-def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
+def status(names: list[str], socket: str = server_tls._SOCKET) -> dict[str, Any]:
     """Return how this node's files differ from ``hadb:database:tls``, and what is wrong with what that says.
 
     names
@@ -42,50 +33,10 @@ def status(names: list[str], socket: str = _SOCKET) -> dict[str, Any]:
 
         salt 'db*' dbtls.status '[db.example.org]'
     """
-    try:
-        material = _material()
-    except Invalid as error:
-        return {
-            "faults": list(error.faults),
-            "outdated": list(dict.fromkeys(db_tls.SETTINGS.values())),
-            "reload": False,
-        }
-    outdated = [path for path, text in material.files.items() if files.read(path) != text]
-    read = max(files.changed(socket), files.changed(_LOADED))
-    is_newer = bool(outdated) or max(map(files.changed, material.files)) > read
-    faults = db_tls.faults(material, names)
-    warnings = [] if faults else db_tls.warnings(material, names)
-    return {
-        "faults": faults,
-        **({"warnings": warnings} if warnings else {}),
-        "outdated": outdated,
-        "reload": is_newer and _uses_them(socket),
-        **({"exposed": db_tls.CA} if pem.keys(files.read(db_tls.CA) or "") else {}),
-    }
+    return server_tls.status(host(globals()), names, socket)
 
 
-def install(group: str = "mysql") -> None:
-    """Internal. Put what ``hadb:database:tls`` says into ``/etc/hadb/tls``, unchecked.
-
-    group
-        The server's, which alone may read the key besides root.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbtls.install
-    """
-    for path, text in _material().files.items():
-        files.replace(
-            path,
-            text,
-            mode=0o640 if path == db_tls.IDENTITY else 0o644,
-            owner=(0, grp.getgrnam(group).gr_gid),
-        )
-
-
-def reload(flavour: str = "mariadb", socket: str = _SOCKET) -> None:
+def reload(flavour: str = "mariadb", socket: str = server_tls._SOCKET) -> None:
     """Let the running server take the files for new connections; open ones continue.
 
     flavour, socket
@@ -97,29 +48,4 @@ def reload(flavour: str = "mariadb", socket: str = _SOCKET) -> None:
 
         salt db1 dbtls.reload
     """
-    db_client.execute(__salt__["cmd.run_all"], db_tls.RELOAD[flavour], socket)
-    files.replace(_LOADED, "")
-
-
-def _uses_them(socket: str) -> bool:
-    """Return whether a server runs here that was started with hadb's certificate."""
-    if not __salt__["dbinstance.ping"](socket):
-        return False
-    (row,) = db_client.query(__salt__["cmd.run_all"], "SELECT JSON_OBJECT('file', @@ssl_cert);\n", socket)
-    return bool(row["file"] == db_tls.IDENTITY)
-
-
-def _material() -> db_tls.Material:
-    found, faults = {}, []
-    for part in db_tls.Material._fields:
-        key = f"{db_tls.WHERE}:{part}"
-        given = document.secret(__pillar__, key).strip()
-        try:
-            found[part] = files.text(given) if given.startswith("/") else given
-        except OSError as error:
-            faults.append(
-                f"{key}: {given} cannot be read on this node ({error.strerror}); put it there, or correct the path"
-            )
-    if faults:
-        raise Invalid(faults)
-    return db_tls.Material(**found)
+    server_tls.reload(host(globals()), flavour, socket)

@@ -16,7 +16,7 @@ import hadb_clusters
 import hadb_interrupts
 from hadb_core.errors import MasterDown, Refused
 from hadb_core.findings import MINION, SILENT, Finding
-from hadb_core.orch import first_look, interruption, preflight, remote
+from hadb_core.orch import interruption, preflight, prerequisites, remote
 from hadb_core.pillar import document as documents
 
 __virtualname__ = "hadb_master"
@@ -140,7 +140,7 @@ def facts(topics: Iterable[str], quick: bool = False) -> dict[str, dict[str, Any
     broken = [node for node, why in answered["failed"].items() if not why["silent"]]
     document = __salt__["hadb.document"]()
     behind = [
-        node for node, known in answered["found"].items() if first_look.has_other_pillar(known, document)
+        node for node, known in answered["found"].items() if prerequisites.has_other_pillar(known, document)
     ]
     # A pillar that is half edited stays on the master.
     refresh = bool(broken or behind) and not __salt__["hadb.faults"]()
@@ -216,7 +216,7 @@ def older() -> str:
     """
     if __opts__.get("__role") != "master":
         return ""
-    return first_look.older(__salt__["hadb.version"](_code((*_KINDS, "runners")))["outdated"], _environment())
+    return prerequisites.older(__salt__["hadb.version"](_code((*_KINDS, "runners")))["outdated"], _environment())
 
 
 def _with_clocks_read_again(known: Mapping[str, Any]) -> dict[str, Any]:
@@ -348,7 +348,7 @@ def _synced(nodes: Mapping[str, str], refresh: bool = False) -> dict[str, Any]:
             }
             changes.update(new)
         held = ask("hadb.version", kwarg=how, nodes=nodes)
-    findings = (first_look.stale(node, version) for node, version in held["found"].items())
+    findings = (prerequisites.stale(node, version) for node, version in held["found"].items())
     stale = [str(one) for one in findings if one]
     return {"changes": changes, "findings": [*_told(held["failed"]), *stale]}
 

@@ -3,75 +3,17 @@
 Every reader returns data or raises: what cannot be read is never reported as absent.
 """
 
-import os
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
-import salt.utils.path
-
-from hadb_core import files, mounts, resources
-from hadb_core.checks import fresh, storage
-from hadb_core.effects import block, lun_content, places
-from hadb_core.errors import HadbError, Refused, Unreadable
-from hadb_core.process import naming_version, runner
-from hadb_core.storage import block_devices, block_lun, lvm_config, lvm_report
+from hadb_core.ops import volume as volume_ops
+from hadb_minion import host
 
 __virtualname__ = "halvm"
 
-_CIB_FILE = resources.CIB_FILE
-# How often devices may come or go while they are read before that counts as a fault.
-_CHANGES = 5
-_run = runner(lambda: __salt__)
 
-
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
-
-
-def _lvm(*argv):
-    return _run(*argv, env=lvm_report.ENV)
-
-
-def nodes():
-    """
-    Internal. Return all block devices by kernel name: ``{name, dev, size, partition, parent, holders, dm_name, dm_uuid}``.
-
-    A device that goes away meanwhile is not there.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt '*' halvm.nodes
-    """
-    return block.nodes()
-
-
-def _settled(read):
-    """Return what ``read`` makes of ``nodes()``; it reads again when it failed and the devices have changed meanwhile.
-
-    multipathd takes a map away that the pillar does not list any more, Pacemaker a volume.
-    """
-    known = nodes()
-    for _ in range(_CHANGES):
-        try:
-            return read(known)
-        except HadbError:
-            before, known = known, nodes()
-            if known == before:
-                raise
-    return read(known)
-
-
-def _mounts():
-    return mounts.by_device(places.mount_table())
-
-
-def _swaps():
-    lines = (files.read("/proc/swaps") or "").splitlines()[1:]
-    numbers = [Path(line.split()[0]).stat().st_rdev for line in lines if line.startswith("/dev/")]
-    return {f"{os.major(number)}:{os.minor(number)}" for number in numbers}
 
 
 def luns(wwids=None):
@@ -94,16 +36,7 @@ def luns(wwids=None):
 
         salt '*' halvm.luns
     """
-    read = lun_content.survey if wwids is None else lun_content.read
-    with naming_version(__salt__["cmd.run_all"]):
-        found = _settled(lambda known: [
-            {**_identity(shape), **content}
-            for shape, content in read(__salt__["cmd.run_all"], block.shapes(__salt__["cmd.run_all"], known, wwids), known, _mounts(), _swaps())
-        ])
-        if any(one["type"] == "LVM2_member" for lun in found for one in lun["signatures"]):
-            groups = report()
-            return [{**lun, "pv": lvm_report.pv_of(groups, lun)} for lun in found]
-        return found
+    return volume_ops.luns(host(globals()), wwids)
 
 
 def paths(wwids=None):
@@ -122,15 +55,7 @@ def paths(wwids=None):
 
         salt '*' halvm.paths
     """
-    with naming_version(__salt__["cmd.run_all"]):
-        return [_identity(shape) for shape in block.shapes(__salt__["cmd.run_all"], nodes(), wwids)]
-
-
-def _identity(shape):
-    return {
-        "wwid": shape.wwid, "size": shape.head.size, "paths": [path.name for path in shape.paths],
-        "multipath": shape.map.dm_name if shape.map else None, "device": shape.head.path,
-    }
+    return volume_ops.paths(host(globals()), wwids)
 
 
 def reservations(wwid):
@@ -152,32 +77,7 @@ def reservations(wwid):
 
         salt db1 halvm.reservations 36001405aabbccdd00000000000000001
     """
-    seen = [lun for lun in paths([wwid]) if lun["multipath"]]
-    if not seen or salt.utils.path.which("mpathpersist") is None:
-        raise Refused(f"this node has no multipath map of LUN {wwid}, or no mpathpersist to ask with",
-                      "apply hadb.storage.multipath first")
-    words = ("mpathpersist", "--in")
-    return block_lun.parse_reservations(_run(*words, "--read-keys", seen[0]["device"]).out,
-                                        _run(*words, "--read-reservation", seen[0]["device"]).out)
-
-
-def partitions_known(lun, devices=None):
-    """
-    Internal. Return the numbers of the partitions that this node's kernel has a device file for, without reading the disk.
-
-    lun
-        One of ``paths()``.
-    devices
-        What ``nodes`` has just returned, where several LUNs are looked at; read by default.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 halvm.partitions_known '{wwid: 36001405aabbccdd00000000000000001, paths: [sda], multipath: null}'
-    """
-    known = block_devices.partitions_of(devices or nodes(), lun)
-    return sorted(number for number, node in known.items() if Path(node.path).exists())
+    return volume_ops.reservations(host(globals()), wwid)
 
 
 def report():
@@ -193,12 +93,7 @@ def report():
 
         salt '*' halvm.report
     """
-    with naming_version(__salt__["cmd.run_all"]):
-        if salt.utils.path.which("lvm") is None:
-            return dict(lvm_report.NOTHING)
-        system_id = lvm_report.parse_system_id(_lvm("lvm", "systemid").out)
-        text = _lvm("lvm", "fullreport", "--foreign", "--reportformat", "json", "--units", "b", "--nosuffix").out
-        return lvm_report.parse_report(text, system_id)
+    return volume_ops.report(host(globals()))
 
 
 def volume(vg, lv):
@@ -217,35 +112,7 @@ def volume(vg, lv):
 
         salt '*' halvm.volume db-vg db-vol
     """
-    with naming_version(__salt__["cmd.run_all"]):
-        return _settled(lambda known: _volume(vg, lv, known))
-
-
-def _volume(vg, lv, devices):
-    known = report()
-    group, have = lvm_report.find_vg(known, vg), lvm_report.find_lv(known, vg, lv)
-    node = next((one for one in devices.values() if one.dm_name == lvm_report.dm_name(vg, lv)), None)
-    system_id = group["system_id"] if group else ""
-    return {
-        "vg": vg, "lv": lv, "vg_uuid": group["uuid"] if group else None, "exists": have is not None,
-        "size": have["size"] if have else 0, "system_id": system_id,
-        "local": bool(system_id) and system_id == known["system_id"], "active": node is not None,
-        "device": f"/dev/{vg}/{lv}", "mounted_at": block_devices.used_by([node], _mounts(), ()) if node else [],
-        "fs": _filesystem(group, have, node) if have else None,
-    }
-
-
-def _filesystem(group, lv, node):
-    if node:
-        return lun_content.filesystem(__salt__["cmd.run_all"], node.path, 0, lv["size"])
-    place = lv["begins"]
-    if place is None:
-        raise Unreadable("lvm fullreport", f"it does not say where {group['name']}/{lv['name']} begins")
-    pv = next(one for one in group["pvs"] if one["name"] == place["pv"])
-    _run("blockdev", "--flushbufs", pv["name"])
-    # A volume that has grown goes on elsewhere: on another LUN, or behind another volume.
-    here = min(lv["size"], place["extents"] * group["extent_size"])
-    return lun_content.filesystem(__salt__["cmd.run_all"], pv["name"], pv["pe_start"] + place["extent"] * group["extent_size"], here)
+    return volume_ops.volume(host(globals()), vg, lv)
 
 
 def occupant(mount_point):
@@ -261,57 +128,7 @@ def occupant(mount_point):
 
         salt '*' halvm.occupant /dbmnt
     """
-    return next((dev for dev, points in _mounts().items() if mount_point in points), "")
-
-
-def managed_by_cluster(vg, mount_point):
-    """
-    Internal. Return whether Pacemaker's configuration on this node owns the volume group or the mount point.
-
-    Reads the CIB's file, so the answer is the same whether Pacemaker runs or not.
-
-    vg, mount_point
-        What could be in a resource's parameters.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt '*' halvm.managed_by_cluster db-vg /dbmnt
-    """
-    cib = files.read(_CIB_FILE)
-    return cib is not None and resources.owns_volume(cib, vg, mount_point)
-
-
-def vgs_in_use():
-    """
-    Internal. Return the volume groups that mounted filesystems and swap of this node lie on: ``{vg: [volume, ...]}``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt '*' halvm.vgs_in_use
-    """
-    return lvm_config.vgs_in_use(nodes(), _mounts(), _swaps())
-
-
-def unfit(document: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Internal. Return why the storage would keep this node from running the database if the other one were lost now.
-
-    document
-        The merged settings, as ``hadb.document`` returns them.
-
-    ``[{"found": ..., "remedy": ..., "warning": True}]``; with ``warning`` the node could run it all the same. Nothing: all
-    LUNs and paths are there, the volume group can be activated, and there is free space.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt-call halvm.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
-    """
-    return fresh.findings(__salt__["cmd.run_all"], document, only=storage)
+    return volume_ops.occupant(host(globals()), mount_point)
 
 
 def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
@@ -337,4 +154,4 @@ def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
 
         salt-call halvm.readiness "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    return storage.readiness(fresh.node(__salt__["cmd.run_all"], document))
+    return volume_ops.readiness(host(globals()), document)

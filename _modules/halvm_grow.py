@@ -4,50 +4,14 @@ Nothing here ever shrinks a volume. Each function reads again right before it wr
 :class:`~hadb_core.errors.Refused` when that is not what the plan was made from.
 """
 
-from pathlib import Path
-
-from hadb_core.errors import Refused
-from hadb_core.process import runner
-from hadb_core.storage import lvm_report, storage_grow
-from hadb_core.storage.block_lun import Stage, stage
+from hadb_core.ops import growth
+from hadb_minion import host
 
 __virtualname__ = "halvm_grow"
 
-# s: resize2fs writes the inode tables of what is new, which is many GiB on a large volume.
-_RESIZE_TIMEOUT = 3600
-_BLOCK = Path("/sys/class/block")
-_SECTOR = 512
-_run = runner(lambda: __salt__)
 
-
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
-
-
-def filesystem_size(vg, lv, fstype):
-    """
-    Internal. Return the size of the filesystem on a logical volume, None when the volume is not active on this node.
-
-    vg, lv
-        The volume.
-    fstype
-        ``ext4`` or ``xfs``.
-
-    Returns bytes. Raises ``CommandFailed`` when the volume holds no such filesystem or cannot be read.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 halvm_grow.filesystem_size db-vg db-vol ext4
-    """
-    have = __salt__["halvm.volume"](vg, lv)
-    if not have["active"]:
-        return None
-    _known(fstype)
-    if fstype == "xfs":
-        return storage_grow.parse_xfs_size(_run("xfs_info", next(iter(have["mounted_at"]), have["device"])).out)
-    return storage_grow.parse_ext4_size(_run("dumpe2fs", "-h", have["device"]).out)
 
 
 def pvresize(wwid, vg):
@@ -67,12 +31,7 @@ def pvresize(wwid, vg):
 
         salt db1 halvm_grow.pvresize 36001405aabbccdd00000000000000001 db-vg
     """
-    found = __salt__["halvm.luns"]([wwid])
-    # A member is in use by its own volume, which stage() accepts.
-    place = next(iter(found[0]["partitions"]), found[0])["device"] if found else ""
-    if not place or stage(found[0], vg) is not Stage.MEMBER:
-        raise Refused(f"LUN {wwid} is not a physical volume of {vg} here", "run this again")
-    _lvm("pvresize", place)
+    return growth.pvresize(host(globals()), wwid, vg)
 
 
 def lvextend(vg, lv, size):
@@ -92,12 +51,7 @@ def lvextend(vg, lv, size):
 
         salt db1 halvm_grow.lvextend db-vg db-vol 100%FREE
     """
-    have = _active(vg, lv)
-    group = lvm_report.find_vg(__salt__["halvm.report"](), vg)
-    wanted = storage_grow.target(group, have["size"], size)
-    if wanted <= have["size"]:
-        raise Refused(f"{vg}/{lv} has {have['size']} bytes already", "run this again")
-    _lvm("lvextend", "--extents", str(wanted // group["extent_size"]), f"{vg}/{lv}")
+    return growth.lvextend(host(globals()), vg, lv, size)
 
 
 def resizefs(vg, lv, fstype):
@@ -117,29 +71,7 @@ def resizefs(vg, lv, fstype):
 
         salt db1 halvm_grow.resizefs db-vg db-vol ext4
     """
-    have = _active(vg, lv)
-    if not have["mounted_at"] or not have["fs"] or have["fs"]["type"] != fstype:
-        raise Refused(f"{vg}/{lv} is not a mounted {fstype}: {have['fs']}, mounted at {have['mounted_at']}",
-                      "run this on the node with the database")
-    _run(*_known(fstype), have["mounted_at"][0] if fstype == "xfs" else have["device"], timeout=_RESIZE_TIMEOUT)
-
-
-def _active(vg, lv):
-    have = __salt__["halvm.volume"](vg, lv)
-    if not (have["local"] and have["active"]):
-        raise Refused(f"{vg}/{lv} is not active on this node (its group belongs to {have['system_id'] or 'nobody'})",
-                      "run this on the node with the database")
-    return have
-
-
-def _known(fstype):
-    if fstype not in storage_grow.RESIZE:
-        raise Refused(f"unknown type of filesystem {fstype!r}", f"one of {', '.join(storage_grow.RESIZE)}")
-    return storage_grow.RESIZE[fstype]
-
-
-def _lvm(*argv, **how):
-    return _run(*argv, env=lvm_report.ENV, **how)
+    return growth.resizefs(host(globals()), vg, lv, fstype)
 
 
 def sizes(wwids: list[str]) -> dict[str, dict[str, int]]:
@@ -157,73 +89,7 @@ def sizes(wwids: list[str]) -> dict[str, dict[str, int]]:
 
         salt '*' halvm_grow.sizes '[36001405aabbccdd00000000000000001]'
     """
-    found = {}
-    for lun in __salt__["halvm.paths"](wwids):
-        told = [size for size in map(_asked, lun["paths"]) if size]
-        # A map can only be as long as the shortest of its paths.
-        found[lun["wwid"]] = {"array": min(told, default=lun["size"]), "node": lun["size"]}
-    return found
-
-
-def _asked(path: str) -> int:
-    """Return the size that a path has by its array, in bytes; 0 where nobody answers."""
-    device = _BLOCK / path / "device"
-    # NVMe has neither file: its controller tells by itself.
-    if (device / "rescan").exists():
-        if (device / "state").read_text(encoding="ascii").strip() != "running":
-            return 0
-        (device / "rescan").write_text("1", encoding="ascii")
-    return int((_BLOCK / path / "size").read_text(encoding="ascii")) * _SECTOR
-
-
-def resize_map(wwid: str) -> None:
-    """
-    Internal. Let the multipath map of a LUN be as long as its paths.
-
-    wwid
-        The LUN. ``Refused`` when the map stays as it is.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt '*' halvm_grow.resize_map 36001405aabbccdd00000000000000001
-    """
-    lun = next((one for one in __salt__["halvm.paths"]([wwid]) if one["multipath"]), None)
-    if lun is None:
-        raise Refused(
-            f"this node has no multipath map of LUN {wwid}", "`multipath -ll` shows those that it has"
-        )
-    said = _run("multipathd", "resize", "map", lun["multipath"]).out.strip()
-    if __salt__["halvm.paths"]([wwid])[0]["size"] == lun["size"]:
-        raise Refused(
-            f"the map of LUN {wwid} stays at {lun['size']} bytes: multipathd says {said!r}",
-            "`journalctl -u multipathd` on this node says why; every path has to have the new size",
-        )
-
-
-def enlarge_partition(wwid: str, vg: str) -> None:
-    """
-    Internal. Let the only partition of a LUN reach to the LUN's end; where it begins and what is on it stays.
-
-    wwid
-        The LUN.
-    vg
-        The volume group that the partition belongs to, which may be in use.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 halvm_grow.enlarge_partition 36001405aabbccdd00000000000000001 db-vg
-    """
-    found = __salt__["halvm.luns"]([wwid])
-    if not found or stage(found[0], vg) is not Stage.MEMBER or len(found[0]["partitions"]) != 1:
-        raise Refused(f"LUN {wwid} has no partition that is a physical volume of {vg}", "run this again")
-    number = str(found[0]["partitions"][0]["number"])
-    # `--fix` moves the table's copy to the new end.
-    _run("parted", "--script", "--fix", found[0]["device"], "resizepart", number, "100%")
-    __salt__["halvm_write.reread_partitions"](wwid)
+    return growth.sizes(host(globals()), wwids)
 
 
 def retire(vg: str, wwids: list[str]) -> None:
@@ -244,16 +110,4 @@ def retire(vg: str, wwids: list[str]) -> None:
 
         salt db1 halvm_grow.retire db-vg '[36001405aabbccdd00000000000000001]'
     """
-    luns = __salt__["halvm.luns"](wwids)
-    group = lvm_report.find_vg(__salt__["halvm.report"](), vg)
-    uuids = {lun["pv"]["uuid"] for lun in luns if lun["pv"] and lun["pv"]["vg"] == vg}
-    devices = [pv["name"] for pv in group["pvs"] if pv["uuid"] in uuids] if group else []
-    if len(devices) != len(wwids):
-        raise Refused(f"not all of {', '.join(wwids)} are physical volumes of {vg} here", "run this again")
-    _lvm("pvchange", "--allocatable", "n", *devices)
-    for device in devices:
-        if int(_lvm("pvs", "--noheadings", "--units=b", "--nosuffix", "--options=pv_used", device).out):
-            # Without a limit of time: it is the size of the LUN that counts.
-            _lvm("pvmove", "--interval=60", device, timeout=None)
-    _lvm("vgreduce", vg, *devices)
-    _lvm("pvremove", *devices)
+    growth.retire(host(globals()), vg, wwids)

@@ -4,63 +4,14 @@ Every function that writes to a LUN names it by WWID, reads again what is on it 
 :class:`~hadb_core.errors.Refused` when that is not what the plan was made from.
 """
 
-from pathlib import Path
-
-from hadb_core.effects.arrival import outstanding
-from hadb_core.errors import Refused
-from hadb_core.process import runner
-from hadb_core.storage import block_devices, block_lun, lvm_report, storage_size, storage_volume
-from hadb_core.storage.block_lun import Stage
+from hadb_core.ops import volume_write
+from hadb_minion import host
 
 __virtualname__ = "halvm_write"
 
-# s until udev has made the device file of a new partition.
-_NODE_TIMEOUT = 30
-# s that udev's own rule gets before the kernel is told by hand; both at once would collide.
-_NODE_PATIENCE = 2
-# s for mkfs: discarding and writing the inode tables of many TiB takes longer than the 120 s of other commands.
-_MKFS_TIMEOUT = 3600
-_run = runner(lambda: __salt__)
 
-
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
-
-
-def _lvm(*argv):
-    return _run(*argv, env=lvm_report.ENV)
-
-
-def _luns(wwid):
-    """Return LUNs as they are right now; refuse when this node does not see one of them."""
-    wanted = block_devices.listed(wwid)
-    found = {lun["wwid"]: lun for lun in __salt__["halvm.luns"](wanted)}
-    unseen = [one for one in wanted if one not in found]
-    if unseen:
-        raise Refused(f"this node does not see LUN {', '.join(unseen)}", "check zoning or the iSCSI login of this node")
-    return [found[one] for one in wanted]
-
-
-def _at(wwid, vg, *stages, multipath=True):
-    """Return LUNs as they are right now, when each is at one of the stages; refuse otherwise."""
-    luns = _luns(wwid)
-    for lun in luns:
-        if multipath and not lun["multipath"]:
-            raise Refused(f"LUN {lun['wwid']} has no multipath map, only {', '.join(lun['paths'])}",
-                          "check `multipath -v3 -d`, or set hadb:storage:multipath:manage to false for a single path")
-        reached = block_lun.stage(lun, vg)
-        if reached not in stages:
-            raise Refused(f"{lun['device']} (WWID {lun['wwid']}) has changed: it is {reached.name} now", "run this again")
-    return luns
-
-
-def _partition_devices(wwid, vg, *stages, multipath=True):
-    luns = _at(wwid, vg, *stages, multipath=multipath)
-    unknown = [lun["wwid"] for lun in luns if not lun["partitions"][0]["device"]]
-    if unknown:
-        reread_partitions(unknown)
-        luns = _at(wwid, vg, *stages, multipath=multipath)
-    return [lun["partitions"][0]["device"] for lun in luns]
 
 
 def partition(wwid, vg, multipath=True):
@@ -80,63 +31,7 @@ def partition(wwid, vg, multipath=True):
 
         salt db1 halvm_write.partition 36001405aabbccdd00000000000000001 db-vg
     """
-    luns = []
-    for one in block_devices.listed(wwid):
-        # Each right before it is written to: the others take their time.
-        luns += _at(one, vg, Stage.BLANK, Stage.LABELLED, multipath=multipath)
-        lun = luns[-1]
-        label = [] if lun["signatures"] else ["mklabel", "gpt"]
-        _run("parted", "--script", "--align", "optimal", lun["device"], *label,
-             "mkpart", block_lun.partition_name(vg), "1MiB", "100%", "set", "1", "lvm", "on")
-    _await_partitions([(lun, {1}) for lun in luns])
-
-
-def reread_partitions(wwid):
-    """
-    Internal. Tell this node's kernel about the partitions that are on a LUN; changes nothing on it.
-
-    wwid
-        The LUN, or a list of several. ``Refused`` when its partitions have no device files 30 s later.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db2 halvm_write.reread_partitions 36001405aabbccdd00000000000000001
-    """
-    wanted = [(lun, {part["number"] for part in lun["partitions"]}) for lun in _luns(wwid)]
-    bare = [lun["wwid"] for lun, numbers in wanted if not numbers]
-    if bare:
-        raise Refused(f"LUN {', '.join(bare)} has no partition", "run this again")
-    unknown = [lun for lun, _ in _unknown(wanted)]
-    for lun, _ in wanted:
-        if lun not in unknown and not all(part["device"] for part in lun["partitions"]):
-            _tell_kernel(lun)  # It has them as they were before somebody enlarged them.
-    _await_partitions(wanted)
-
-
-def _unknown(wanted):
-    """Return of LUNs and the numbers of their partitions those of which the kernel has not all."""
-    devices = __salt__["halvm.nodes"]()
-    return [(lun, numbers) for lun, numbers in wanted if not numbers <= set(__salt__["halvm.partitions_known"](lun, devices))]
-
-
-def _await_partitions(wanted):
-    # The device files that are waited for, not `udevadm settle`: that waits for every event of the machine, also of
-    # multipath checking other paths, and fails when they never cease.
-    left = outstanding(lambda: _unknown(wanted), patience=_NODE_PATIENCE, timeout=_NODE_TIMEOUT,
-                       nudge=lambda unknown: [_tell_kernel(lun) for lun, _ in unknown])
-    if left:
-        raise Refused(f"the kernel does not know the partitions of LUN {', '.join(lun['wwid'] for lun, _ in left)} "
-                      f"after {_NODE_TIMEOUT} s", "`dmesg` shows why")
-
-
-def _tell_kernel(lun):
-    if lun["multipath"]:
-        # As Debian's 60-kpartx.rules does it, so that the names are the same as after a reboot.
-        _run("kpartx", "-u", "-n", "-p", "-part", lun["device"])
-    else:
-        _run("partx", "--update", lun["device"])
+    return volume_write.partition(host(globals()), wwid, vg, multipath)
 
 
 def pvcreate(wwid, vg, multipath=True):
@@ -152,7 +47,7 @@ def pvcreate(wwid, vg, multipath=True):
 
         salt db1 halvm_write.pvcreate 36001405aabbccdd00000000000000001 db-vg
     """
-    _lvm("pvcreate", *_partition_devices(wwid, vg, Stage.PARTITIONED, multipath=multipath))
+    return volume_write.pvcreate(host(globals()), wwid, vg, multipath)
 
 
 def vgcreate(vg, wwids, multipath=True):
@@ -172,14 +67,7 @@ def vgcreate(vg, wwids, multipath=True):
 
         salt db1 halvm_write.vgcreate db-vg '[36001405aabbccdd00000000000000001]'
     """
-    known = __salt__["halvm.report"]()
-    if lvm_report.find_vg(known, vg):
-        raise Refused(f"there is a volume group {vg} already", "run this again")
-    if not known["system_id"]:
-        raise Refused("this node has no system ID, so nothing would keep the other node from using the group",
-                      "apply hadb.storage.lvm first (global/system_id_source)")
-    devices = _partition_devices(wwids, vg, Stage.PV, multipath=multipath)
-    _lvm("vgcreate", "--setautoactivation", "n", vg, *devices)
+    return volume_write.vgcreate(host(globals()), vg, wwids, multipath)
 
 
 def vgextend(vg, wwids, multipath=True):
@@ -195,23 +83,7 @@ def vgextend(vg, wwids, multipath=True):
 
         salt db1 halvm_write.vgextend db-vg '[36001405aabbccdd00000000000000002]'
     """
-    _lvm("vgextend", vg, *_partition_devices(wwids, vg, Stage.PV, multipath=multipath))
-
-
-def no_autoactivation(vg):
-    """
-    Internal. Keep the volumes of a group from being activated at boot (LVM 2.03.12 or newer).
-
-    vg
-        The group.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 halvm_write.no_autoactivation db-vg
-    """
-    _lvm("vgchange", "--setautoactivation", "n", vg)
+    return volume_write.vgextend(host(globals()), vg, wwids, multipath)
 
 
 def lvcreate(vg, lv, size):
@@ -230,15 +102,7 @@ def lvcreate(vg, lv, size):
 
         salt db1 halvm_write.lvcreate db-vg db-vol 100%FREE
     """
-    _lvm("lvcreate", "--activate", "n", "--zero", "n", "--wipesignatures", "n", "--name", lv,
-         *storage_size.lvcreate_size(size), vg)
-    found = __salt__["halvm.volume"](vg, lv)["fs"]
-    if found:
-        _lvm("lvremove", "--yes", f"{vg}/{lv}")
-        raise Refused(
-            f"the free space of volume group {vg} begins with {found['type']} (uuid {found['uuid']}), perhaps a removed volume",
-            f"`vgcfgrestore --list {vg}` shows removed volumes; if nobody needs it, make and wipe a volume there by hand",
-        )
+    return volume_write.lvcreate(host(globals()), vg, lv, size)
 
 
 def mkfs(vg, lv, fstype):
@@ -256,18 +120,7 @@ def mkfs(vg, lv, fstype):
 
         salt db1 halvm_write.mkfs db-vg db-vol ext4
     """
-    before = __salt__["halvm.volume"](vg, lv)
-    plan = storage_volume.plan_format(before, fstype)
-    if not plan or not before["exists"]:
-        raise Refused(f"{vg}/{lv} cannot be formatted: {before}", "run this again")
-    activate(vg, lv)
-    try:
-        if __salt__["halvm.volume"](vg, lv)["fs"]:
-            raise Refused(f"{vg}/{lv} is not blank any more", "run this again")
-        _run(*storage_volume.MKFS[fstype], before["device"], timeout=_MKFS_TIMEOUT)
-    finally:
-        if not before["active"]:
-            deactivate(vg, lv)
+    return volume_write.mkfs(host(globals()), vg, lv, fstype)
 
 
 def activate(vg, lv):
@@ -283,10 +136,7 @@ def activate(vg, lv):
 
         salt db1 halvm_write.activate db-vg db-vol
     """
-    have = __salt__["halvm.volume"](vg, lv)
-    if not have["local"]:
-        raise Refused(f"volume group {vg} belongs to {have['system_id'] or 'nobody'}, not to this node", "")
-    _lvm("lvchange", "--activate", "y", f"{vg}/{lv}")
+    return volume_write.activate(host(globals()), vg, lv)
 
 
 def deactivate(vg, lv):
@@ -302,9 +152,7 @@ def deactivate(vg, lv):
 
         salt db1 halvm_write.deactivate db-vg db-vol
     """
-    # udev looks into a volume that was just closed; lvchange itself retries for 5 s, so a timeout here (1) is no failure.
-    _run("udevadm", "settle", "--timeout", str(_NODE_TIMEOUT), answers=(0, 1))
-    _lvm("lvchange", "--activate", "n", f"{vg}/{lv}")
+    return volume_write.deactivate(host(globals()), vg, lv)
 
 
 def mount(vg, lv, mount_point, fstype, options):
@@ -326,10 +174,7 @@ def mount(vg, lv, mount_point, fstype, options):
 
         salt db1 halvm_write.mount db-vg db-vol /dbmnt ext4 noatime
     """
-    _not_managed(vg, mount_point)
-    activate(vg, lv)
-    Path(mount_point).mkdir(parents=True, exist_ok=True)
-    _run("mount", "--types", fstype, "--options", options or "defaults", f"/dev/{vg}/{lv}", mount_point)
+    return volume_write.mount(host(globals()), vg, lv, mount_point, fstype, options)
 
 
 def umount(vg, lv, mount_point):
@@ -345,11 +190,4 @@ def umount(vg, lv, mount_point):
 
         salt db1 halvm_write.umount db-vg db-vol /dbmnt
     """
-    _not_managed(vg, mount_point)
-    if mount_point in __salt__["halvm.volume"](vg, lv)["mounted_at"]:
-        _run("umount", mount_point)
-
-
-def _not_managed(vg, mount_point):
-    if __salt__["halvm.managed_by_cluster"](vg, mount_point):
-        raise Refused(f"Pacemaker owns volume group {vg} and mount point {mount_point}", "`crm resource stop db` stops and unmounts it")
+    return volume_write.umount(host(globals()), vg, lv, mount_point)

@@ -11,46 +11,14 @@ refuses the account, :class:`~hadb_core.errors.Unreadable` when the answer is no
 :class:`~hadb_core.errors.Refused` when the pillar has no such BMC.
 """
 
-import contextlib
-import os
-import shutil
-import socket
-import tempfile
-from collections.abc import Callable, Iterator
-from pathlib import Path
 from typing import Any
 
-import salt.utils.path
-
-from hadb_core import arguments, secret_values
-from hadb_core.checks import table
-from hadb_core.effects import known_bmcs, redfish
-from hadb_core.errors import CommandFailed, HadbError, Invalid, NotProven, Refused
-from hadb_core.fencing import ipmi_access, ipmi_answers, ipmi_passwords
-from hadb_core.fencing.ipmi_refusal import BUSY, PASSWORD, PRIVILEGE, SILENT, LoginFailed, cause
-from hadb_core.pillar import document
-from hadb_core.process import Result, naming_version, run
+from hadb_core import arguments
+from hadb_core.fencing import ipmi_passwords
+from hadb_core.ops import bmc, bmc_passwords, bmc_trust
+from hadb_minion import host
 
 __virtualname__ = "ipmitool"
-
-# Seconds that ipmitool waits for one answer (-N) and how often it asks (-R). A BMC on its own LAN answers
-# within 0.2 s (lab) to 1 s. One that is dead is reported after 18 s.
-_PATIENCE = ("-N", "2", "-R", "3")
-# The fence agent's own, for asking whether it would get in: a quick session, then a patient one.
-_LIKE_THE_AGENT = ("-N", "1", "-R", "2")
-_AGAIN = ("-N", "6", "-R", "1")
-
-# For asking where silence is an expected answer: a request a second. By itself ipmitool goes on for 9 s; whoever has not
-# answered three requests within 3 s, and a proper login in less before and after, does not want to.
-_IMPATIENCE = ("-N", "1", "-R", "1")
-_SILENCE = 3
-_TIMED_OUT = 124  # timeout(1)
-_NOT_INSTALLED = 127
-
-_ACTIONS = ("on", "off", "cycle", "reset", "soft", "diag")
-_DEVICE = Path("/dev/ipmi0")
-# There once a driver of the kernel has found a BMC; the device for programs is a module that nothing loads by itself.
-_DRIVER = Path("/sys/module/ipmi_msghandler")
 
 
 def __virtual__() -> str:
@@ -69,7 +37,7 @@ def power_status(address: str) -> str:
 
         salt db1 ipmitool.power_status 10.20.0.102
     """
-    return _login(_account(address))
+    return bmc.power_status(host(globals()), address)
 
 
 def login(
@@ -95,21 +63,7 @@ def login(
 
         salt db1 ipmitool.login 10.20.0.102 file
     """
-    account = _account(address)
-    if password == "file":
-        account["password"] = Path(directory, address).read_text(encoding="utf-8").rstrip("\n")
-    elif password == "new_password":
-        account["password"] = document.secret(__pillar__, f"hadb:nodes:{account['node']}:bmc:new_password")
-    elif password != "password":
-        raise Refused(f"unknown password {password!r}", "write password, new_password or file")
-    try:
-        power = _login(account, _LIKE_THE_AGENT)
-    except LoginFailed as error:
-        return {"power": None, "cause": error.cause, "reason": error.reason, "remedy": error.remedy}
-    objection = redfish.objection(account) if "system" in account else None
-    if objection:
-        return {"power": None, "cause": PRIVILEGE, "reason": objection.reason, "remedy": objection.remedy}
-    return {"power": power, "cause": "", "reason": "", "remedy": ""}
+    return bmc.login(host(globals()), address, password, directory)
 
 
 @arguments.checked
@@ -131,16 +85,7 @@ def power(address: str, action: str | bool, test: bool = False) -> dict[str, str
 
         salt db1 ipmitool.power 10.20.0.102 on
     """
-    if isinstance(action, bool):
-        # Salt reads a command line as YAML, where these two words are booleans.
-        action = "on" if action else "off"
-    if action not in _ACTIONS:
-        raise Refused(f"{action!r} is not a power action", f"one of {', '.join(_ACTIONS)}")
-    account = _account(address)
-    if test:
-        return {"would": f"send `chassis power {action}` to {address}"}
-    _ask(account, "chassis", "power", action)
-    return None
+    return bmc.power(host(globals()), address, action, test)
 
 
 def chassis_status(address: str) -> dict[str, str]:
@@ -155,7 +100,7 @@ def chassis_status(address: str) -> dict[str, str]:
 
         salt db1 ipmitool.chassis_status 10.20.0.102
     """
-    return _read(ipmi_answers.pairs, _account(address), "chassis", "status")
+    return bmc.chassis_status(host(globals()), address)
 
 
 def mc_info(address: str) -> dict[str, str]:
@@ -170,7 +115,7 @@ def mc_info(address: str) -> dict[str, str]:
 
         salt db1 ipmitool.mc_info 10.20.0.102
     """
-    return _read(ipmi_answers.pairs, _account(address), "mc", "info")
+    return bmc.mc_info(host(globals()), address)
 
 
 def lan(address: str, channel: int = 1) -> dict[str, str]:
@@ -187,7 +132,7 @@ def lan(address: str, channel: int = 1) -> dict[str, str]:
 
         salt db1 ipmitool.lan 10.20.0.102
     """
-    return _read(ipmi_answers.pairs, _account(address), "lan", "print", str(channel))
+    return bmc.lan(host(globals()), address, channel)
 
 
 def sel(address: str) -> list[str]:
@@ -202,8 +147,7 @@ def sel(address: str) -> list[str]:
 
         salt db1 ipmitool.sel 10.20.0.102
     """
-    # An empty log prints nothing on standard output ("SEL has no entries" goes to standard error).
-    return _ask(_account(address), "sel", "list").out.splitlines()
+    return bmc.sel(host(globals()), address)
 
 
 def identity(address: str) -> dict[str, Any]:
@@ -221,14 +165,7 @@ def identity(address: str) -> dict[str, Any]:
 
         salt db1 ipmitool.identity 10.20.0.101
     """
-    # Get System GUID (IPMI 2.0, 22.14) as it is sent: `mc guid` guesses an order of the bytes since 1.8.19.
-    account = _account(address)
-    guid = redfish.guid(account) if "system" in account else _read(ipmi_answers.guid, account, "raw", "0x06", "0x37")
-    try:
-        own = Path("/sys/class/dmi/id/product_uuid").read_text(encoding="ascii").strip()
-    except FileNotFoundError:
-        own = None
-    return {"guid": guid, "own_uuid": own, "is_own": ipmi_answers.same_machine(guid, own)}
+    return bmc.identity(host(globals()), address)
 
 
 def users(address: str, channel: int = 1) -> list[dict[str, Any]]:
@@ -248,7 +185,7 @@ def users(address: str, channel: int = 1) -> list[dict[str, Any]]:
 
         salt db1 ipmitool.users 10.20.0.102
     """
-    return _read(ipmi_answers.users, _account(address), "-c", "user", "list", str(channel))
+    return bmc.users(host(globals()), address, channel)
 
 
 def cipher_zero_refused(address: str) -> bool:
@@ -269,21 +206,7 @@ def cipher_zero_refused(address: str) -> bool:
 
         salt db1 ipmitool.cipher_zero_refused 10.20.0.102
     """
-    account = _account(address)
-    _login(account)
-    if "system" in account:
-        return True  # Redfish has no such door
-    # Not the real password: who lets anybody in must not be told it. The lowest level that may ask for the
-    # power: a BMC that lets strangers in at all is found.
-    stranger = {**account, "cipher": "0", "password": "cipher-zero-test", "privlvl": "USER"}
-    asked = _ask(stranger, "chassis", "power", "status", answers=(0, 1, _TIMED_OUT), patience=_IMPATIENCE,
-                 within=_SILENCE)
-    if asked.code == 0:
-        ipmi_answers.power(asked.out)
-        return False
-    if not ipmi_answers.refuses_session(asked.err):
-        _login(account, _IMPATIENCE)
-    return True
+    return bmc.cipher_zero_refused(host(globals()), address)
 
 
 def change_password(address: str, channel: int = 1) -> dict[str, Any]:
@@ -312,134 +235,7 @@ def change_password(address: str, channel: int = 1) -> dict[str, Any]:
 
         salt db1 ipmitool.change_password 10.20.0.102
     """
-    old = _account(address)
-    key = f"hadb:nodes:{old['node']}:bmc:new_password"
-    new = {**old, "password": document.secret(__pillar__, key)}
-    if new["password"] == old["password"]:
-        raise Refused(f"{key} is the password that the BMC has already", "put another one there")
-    if secret_values.is_example(new["password"]):
-        raise Refused(f"{key} is the example value, which is public", "write a secret of your own")
-    known = _read(ipmi_answers.users, old, "-c", "user", "list", str(channel))
-    number = ipmi_answers.user_id(known, old["username"])
-    failure = _set_password(old, number, new["password"])
-    if not _lets_in(new):
-        _take_back(old, new, number, failure)
-    file = Path(ipmi_passwords.DIRECTORY, address).exists()
-    if file:
-        __salt__["ipmitool.write_password"](address, key)
-    return {"user_id": number, "proven": True, "file": file}
-
-
-def _take_back(
-    old: dict[str, str], new: dict[str, str], number: int, failure: CommandFailed | None
-) -> None:
-    """Make the old password count again and raise; there is always something to raise here."""
-    done = f"the password of {old['username']} in the BMC {old['address']} was set"
-    shortened = {**new, "password": new["password"][: ipmi_passwords.SHORT]}
-    if not _lets_in(old):
-        if _lets_in(shortened):
-            _set_password(shortened, number, old["password"])
-        if not _lets_in(old):
-            raise NotProven(
-                done, "it accepts neither the new password nor the old one, or does not answer any more",
-                f"set it at the machine itself (`ipmitool user set password {number}`) or in the BMC's web page, "
-                "at once: until then this node cannot be fenced",
-            )  # fmt: skip
-    if failure:
-        raise failure
-    raise NotProven(
-        done, "it rejects the new password; the old one still works",
-        f"choose one of at most {ipmi_passwords.SHORT} characters" if len(new["password"]) > ipmi_passwords.SHORT
-        else "check the password rules in the BMC's web interface",
-    )  # fmt: skip
-
-
-def _set_password(account: dict[str, str], number: int, password: str) -> CommandFailed | None:
-    """Tell the BMC a password; return the failure instead of raising it: only a login tells what came of it."""
-    with _private_file(ipmi_passwords.set_command(number, password)) as script:
-        try:
-            _ask(account, "exec", script)
-        except CommandFailed as error:
-            return error
-    return None
-
-
-def _lets_in(account: dict[str, str]) -> bool:
-    """Return whether a login succeeds; False also when the BMC is silent."""
-    return _ask(account, "chassis", "power", "status", answers=(0, 1)).code == 0
-
-
-def _login(account: dict[str, str], patience: tuple[str, ...] = _PATIENCE) -> str:
-    if "system" in account:
-        return redfish.power(account)
-    try:
-        # Only with -v it says why a BMC opens no session.
-        return _read(ipmi_answers.power, account, "-v", "chassis", "power", "status", patience=patience)
-    except CommandFailed as error:
-        if error.code == _NOT_INSTALLED:
-            raise
-        # A slow login looks like a wrong password, or like silence. The agent tries a busy BMC again too.
-        if patience != _AGAIN and cause(error.err) in (PASSWORD, SILENT, BUSY):
-            return _login(account, _AGAIN)
-        raise LoginFailed(error, account) from None
-
-
-def _account(address: str) -> dict[str, str]:
-    """Return everything that a login needs, from the pillar and its defaults."""
-    # hadb.document has the defaults merged in, and no secrets.
-    settings = __salt__["hadb.document"]()
-    for name, node in settings["nodes"].items():
-        if node.get("bmc", {}).get("address") == address:
-            over_redfish = ipmi_access.speaks_redfish(settings["fencing"])
-            return {
-                **({"system": node["bmc"]["system"], "trust": known_bmcs.trust(name, node["bmc"])} if over_redfish else {}),
-                "node": name,
-                "address": address,
-                "username": node["bmc"]["username"],
-                "password": document.secret(__pillar__, f"hadb:nodes:{name}:bmc:password"),
-                "cipher": str(settings["fencing"]["cipher"]),
-                "privlvl": settings["fencing"]["privlvl"].upper(),
-            }
-    raise Refused(f"the pillar has no BMC with the address {address}", "correct hadb:nodes:*:bmc:address")
-
-
-@contextlib.contextmanager
-def _private_file(text: str) -> Iterator[str]:
-    handle, path = tempfile.mkstemp(prefix="hadb-bmc-")  # 0600 from the first byte
-    try:
-        with os.fdopen(handle, "w", encoding="utf-8") as file:
-            file.write(f"{text}\n")
-        yield path
-    finally:
-        Path(path).unlink(missing_ok=True)
-
-
-def _read(reader: Callable[[str], Any], account: dict[str, str], *words: str, **how: Any) -> Any:
-    """Return what a reader makes of an answer; when it cannot, the error names ipmitool's version."""
-    with naming_version(__salt__["cmd.run_all"]):
-        return reader(_ask(account, *words, **how).out)
-
-
-def _ask(
-    account: dict[str, str],
-    *words: str,
-    answers: tuple[int, ...] = (0,),
-    patience: tuple[str, ...] = _PATIENCE,
-    within: int | None = None,
-) -> Result:
-    """Run ipmitool; ``within`` so many seconds, or it ends with the code of timeout(1)."""
-    if "system" in account:
-        raise Refused(f"`ipmitool {' '.join(words[:2])}` needs IPMI, and this site's BMCs use Redfish", "use the BMC's web interface")
-    if not salt.utils.path.which("ipmitool"):
-        raise CommandFailed(["ipmitool", *words], _NOT_INSTALLED, err="ipmitool is not installed")
-    with _private_file(account["password"]) as file:
-        argv = [
-            *(("timeout", str(within)) if within else ()),
-            "ipmitool", "-I", "lanplus", "-H", account["address"], "-U", account["username"], "-f", file,
-            "-C", account["cipher"], "-L", account["privlvl"], *patience, *words,
-        ]  # fmt: skip
-        # A hung BMC must not hang the caller; -N and -R end before this.
-        return run(__salt__["cmd.run_all"], argv, answers=answers, timeout=60)
+    return bmc.change_password(host(globals()), address, channel)
 
 
 def access(address: str) -> dict[str, Any]:
@@ -459,64 +255,7 @@ def access(address: str) -> dict[str, Any]:
 
         salt db1 ipmitool.access 10.20.0.102
     """
-    bmcs = {name: node["bmc"]["address"] for name, node in __salt__["hadb.document"]()["nodes"].items()}
-    if address not in bmcs.values():
-        raise Refused(f"the pillar has no BMC with the address {address}", "correct hadb:nodes:*:bmc:address")
-    peer = next(name for name in bmcs if bmcs[name] == address)
-    here = next(name for name in bmcs if name != peer)
-    file = __salt__["ipmitool.passwords"]({address: f"hadb:nodes:{peer}:bmc:password"})[address]
-    login = __salt__["ipmitool.login"](address, "file" if file else "password")
-    identity = _identity(address) if login["power"] else None
-    own = identity and identity["is_own"] == ipmi_answers.SAME
-    found = {
-        "login": login,
-        "file": file,
-        "accepted": _accepted(address, ["password"] if file else []) if login["cause"] == PASSWORD else "",
-        "running": login["power"] == "off" and peer in __salt__["corosync.membership"]().get("members", ()),
-        "identity": identity,
-        "other_guid": (_identity(bmcs[here]) or {}).get("guid") if own else None,
-        "local": local_address(),
-    }
-    faults = [
-        table.returned(one) | ({"for": one.node} if one.node else {})
-        for one in ipmi_access.faults(here, peer, bmcs, found)
-    ]
-    return {"power": login["power"] or "unknown", "faults": faults}
-
-
-def _identity(address: str) -> dict[str, Any] | None:
-    """Return what a BMC says about its machine; None when it does not: not every BMC has an identity."""
-    try:
-        return dict(__salt__["ipmitool.identity"](address))
-    except HadbError:
-        return None
-
-
-def _accepted(address: str, candidates: list[str]) -> str:
-    """Return which password of the pillar lets in, ``""`` when none does or there is no other one."""
-    for name in (*candidates, "new_password"):
-        with contextlib.suppress(Invalid):  # the pillar has no new_password
-            if __salt__["ipmitool.login"](address, name)["power"]:
-                return name
-    return ""
-
-
-def unfit(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """Internal. Return every reason why this node could not fence the other one, for the check ``takeover``.
-
-    document
-        The merged settings, as ``hadb.document`` returns them.
-
-    The ``faults`` of :func:`access`; nothing means that it could.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt-call ipmitool.unfit "$(salt-call --out=json hadb.document | jq -c .local)"
-    """
-    peer = next(name for name in document["nodes"] if name != socket.gethostname())
-    return access(document["nodes"][peer]["bmc"]["address"])["faults"]
+    return bmc.access(host(globals()), address)
 
 
 def local_address() -> str | None:
@@ -530,15 +269,63 @@ def local_address() -> str | None:
 
         salt 'db*' ipmitool.local_address
     """
-    if not shutil.which("ipmitool"):
-        return None
-    if not _DEVICE.exists() and _DRIVER.exists():
-        _said(["modprobe", "ipmi_devintf"])
-    if not _DEVICE.exists():
-        return None
-    said = _said(["timeout", "5", "ipmitool", "-I", "open", "lan", "print"])
-    return ipmi_answers.pairs(said.out).get("IP Address") if said.code == 0 else None
+    return bmc.local_address(host(globals()))
 
 
-def _said(argv: list[str]) -> Result:
-    return run(__salt__["cmd.run_all"], argv, answers=range(256))
+def known_keys() -> dict[str, str]:
+    """Return by what this node recognises each node's Redfish BMC: the fingerprint of its key, or ``a CA``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' ipmitool.known_keys
+    """
+    return bmc_trust.known_keys(host(globals()))
+
+
+@arguments.checked
+def accept_key(node: str, fingerprint: str | None = None, test: bool = False) -> dict[str, str]:
+    """Recognise a Redfish BMC by a new key, as ``salt-run hadb.rotate bmc=NODE`` does from the master.
+
+    The BMC has to show that key, let the account in, and pass the checks of its identity. The key of this node's own
+    BMC is only noted, as a copy for its peer.
+
+    **Safety:** whoever has that key gets the BMC's password, and is believed when it says that the node is off.
+
+    node
+        Whose BMC it is.
+    fingerprint
+        Of the key, as the finding has it. Without one, nothing changes and no password is sent.
+    test
+        Dry run: nothing changes, and no password is sent.
+
+    Returns the fingerprints ``{"old": ..., "new": ...}``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 ipmitool.accept_key db2
+    """
+    return bmc_trust.accept_key(host(globals()), node, fingerprint, test)
+
+
+def passwords(wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY) -> dict[str, str | None]:
+    """Internal. Return how the password files compare with the pillar; never a password.
+
+    wanted
+        Address -> the pillar key of its password.
+    directory
+        Where the files are.
+
+    Address -> ``the pillar's password``, ``the pillar's new_password``, ``another password``, ``readable by others``
+    or ``None``; the directory itself under ``"."``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 ipmitool.passwords '{10.20.0.101: "hadb:nodes:db1:bmc:password"}'
+    """
+    return bmc_passwords.passwords(host(globals()), wanted, directory)

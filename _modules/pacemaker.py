@@ -7,64 +7,18 @@ What operators do by hand (``standby``, ``move``, ``fence``, ...) has the same n
 is in ``pacemaker_operate.py``.
 """
 
-import tempfile
-import xml.etree.ElementTree as ET
-from pathlib import Path
-
-import salt.utils.path
+from collections.abc import Mapping
+from typing import Any
 
 from hadb_core import arguments
-from hadb_core.effects import cluster
-from hadb_core.errors import CommandFailed, HadbError, Invalid, NotReady, Refused
-from hadb_core.pacemaker import (
-    cib_agents,
-    cib_change,
-    cib_guard,
-    cib_merge,
-    cib_plan,
-    cib_simulation,
-    cib_wanted,
-)
-from hadb_core.pacemaker.cib_facts import secrets, shown_all
-from hadb_core.pacemaker.cib_objections import IN_FORCE
-from hadb_core.process import run
-from hadb_core.resources import CIB_FILE, GROUP
+from hadb_core.ops import cib, cib_adoption, moves, readiness
+from hadb_minion import host
 
 __virtualname__ = "pacemaker"
 
-# Where Pacemaker keeps the CIB while it is stopped.
-_SAVED = Path(CIB_FILE)
-# crm_exit_t of Pacemaker's include/crm/common/results.h
-_OLD = 103
-_CONFIG = 78
-_USAGE = 64
-_ERROR = 1
-# How often a patch is made anew when the CIB changed meanwhile; each try takes about 0.3 s.
-_TRIES = 10
-# Where Debian and where Red Hat keep the daemons, which know the properties before Pacemaker 3.
-_FOLDERS = ("/usr/lib/pacemaker", "/usr/libexec/pacemaker")
-_DAEMONS = ("pacemaker-schedulerd", "pacemaker-controld", "pacemaker-based")
 
-
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
-
-
-def _run(argv, **how):
-    if not salt.utils.path.which(argv[0]):
-        raise CommandFailed(argv, 127, err=f"{argv[0]} is not installed")
-    return run(__salt__["cmd.run_all"], argv, **how)
-
-
-def _read(reader, text):
-    return cluster.parsed(__salt__["cmd.run_all"], reader, text)
-
-
-def _live():
-    """Return ``(CIB, "")`` of the running cluster, or ``(last known CIB, why it does not run)``."""
-    if not salt.utils.path.which("cibadmin"):
-        return cib_merge.parse(cib_merge.BLANK), "Pacemaker is not installed here"
-    return cluster.last_cib(__salt__["cmd.run_all"], _SAVED)
 
 
 def status():
@@ -82,7 +36,7 @@ def status():
 
         salt db1 pacemaker.status
     """
-    return cluster.state(__salt__["cmd.run_all"], *_live())
+    return cib.status(host(globals()))
 
 
 def where(resource="db-server"):
@@ -100,12 +54,7 @@ def where(resource="db-server"):
 
         salt db1 pacemaker.where db-server
     """
-    state = status()
-    if not state["running"]:
-        raise HadbError(f"it is not known where {resource} runs: {state['reason']}")
-    if resource not in state["resources"]:
-        raise HadbError(f"the cluster has no resource {resource}")
-    return state["resources"][resource]["node"]
+    return cib.where(host(globals()), resource)
 
 
 def configuration():
@@ -118,74 +67,19 @@ def configuration():
 
         salt db1 pacemaker.configuration
     """
-    cib, absent = _live()
-    return {
-        "running": not absent,
-        "version": ".".join(str(number) for number in cib_merge.version(cib)),
-        "schema": cib.get("validate-with", ""),
-        "owned": cib_merge.owned(cib),
-        "objects": {name: shown_all(facts) for name, facts in cib_plan.snapshot(cib).items()},
-    }
+    return cib.configuration(host(globals()))
 
 
-@arguments.checked
-def plan(document, allow_restart=False):
-    """
-    Internal. Return what ``apply`` would change, what Pacemaker would do then, and whether it is refused.
-
-    document
-        What ``hadb/cluster/cib.sls`` passes on, see ``hadb_core.pacemaker.cib_wanted.wanted``.
-    allow_restart
-        Accept a change that restarts, stops or moves the database.
-
-    Returns ``changes``, ``remarks``, ``actions``, ``refused`` and ``not_ready`` (``""`` or why: the cluster would never
-    take the change, or not before it has quorum and its nodes). While the cluster does not run here, the changes are
-    those against its last configuration, on a blank node against none.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 pacemaker.plan "$(cat document.json)"
-    """
-    wanted = cib_wanted.wanted(document)
-    cib, absent = _live()
-    new = cib_merge.merge(cib, wanted)
-    found = cib_plan.compared(cib, new, wanted)
-    answer = {"changes": found.changes(), "remarks": list(found.remarks), "actions": [], "refused": "", "not_ready": ""}
-    if absent or not found:
-        return answer
-    try:
-        answer["actions"] = [str(action) for action in _judged(cib, new, wanted, allow_restart, answer["changes"])]
-    except NotReady as error:
-        answer["not_ready"] = str(error)
-    except Refused as error:
-        answer["refused"] = str(error)
-    return answer
-
-
-def objections(document):
-    """
-    Internal. Return why this cluster could not take a configuration, before anything is changed.
-
-    document
-        As in ``plan``.
-
-    Each has ``found`` (what is wrong) and ``remedy``: a resource that is not hadb's has the volume, the mount point or an address
-    of the pillar, or the pillar newly asks for a setting that can cost the database. Nothing: the cluster can have it. While
-    the cluster does not run here, its last configuration counts.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 pacemaker.objections "$(cat document.json)"
-    """
-    found = cib_plan.objections(_live()[0], cib_wanted.wanted(document))
-    return [{"found": one.found, "remedy": one.remedy} for one in found if one.code != IN_FORCE]
-
-
-def simulate(document=None, standby=None, online=None, lost=None, move=None, ban=None, resource=GROUP, maintenance=None):
+def simulate(
+    document=None,
+    standby=None,
+    online=None,
+    lost=None,
+    move=None,
+    ban=None,
+    resource=moves.GROUP,
+    maintenance=None,
+):
     """
     Return what Pacemaker would do after one change, before the change is made.
 
@@ -216,151 +110,7 @@ def simulate(document=None, standby=None, online=None, lost=None, move=None, ban
         salt db1 pacemaker.simulate lost=db2
         salt db1 pacemaker.simulate document="$(cat document.json)"
     """
-    nodes = {"standby": standby, "online": online, "lost": lost, "move": move, "ban": ban}
-    others = {"document": document, "maintenance": maintenance}
-    asked = [name for name, value in {**others, **nodes}.items() if value is not None]
-    if len(asked) != 1:
-        raise Invalid([f"exactly one change can be simulated, not {', '.join(asked) or 'none'}"])
-    cib, absent = _live()
-    if absent:
-        raise HadbError(f"cannot simulate anything: {absent}")
-    known = [node.get("uname") for node in cib.iterfind("configuration/nodes/node")]
-    change, node = asked[0], nodes.get(asked[0])
-    if node is not None and node not in known:
-        raise HadbError(f"the cluster has no node {node}; it has {', '.join(known)}")
-    if change in ("move", "ban"):
-        cib_change.refuse_unknown(cib_plan.snapshot(cib), resource)
-    changed = {
-        "document": lambda: cib_merge.merge(cib, cib_wanted.wanted(document)),
-        "standby": lambda: cib_change.standby(cib, node, True),
-        "online": lambda: cib_change.standby(cib, node, False),
-        "lost": lambda: cib_change.lost(cib, node),
-        "move": lambda: cib_change.move(cib, resource, node),
-        "ban": lambda: cib_change.ban(cib, resource, node),
-        "maintenance": lambda: cib_change.maintenance(cib, maintenance),
-    }[change]()
-    return cib_simulation.answer(_simulated(changed), _simulated(cib), cib)
-
-
-@arguments.checked
-def apply(document, allow_restart=False):
-    """
-    Internal. Bring what is wanted into the CIB as one patch; a resource that runs and is to go is removed by a second, once it has stopped.
-
-    document, allow_restart
-        As in ``plan``.
-
-    Returns what Pacemaker does then; nothing if nothing had to change. Refuses when the cluster is not
-    ready, when a node would be fenced, and, unless allowed, when the database would be interrupted.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 pacemaker.apply "$(cat document.json)"
-    """
-    wanted, done = cib_wanted.wanted(document), []
-    for _ in range(_TRIES):
-        cib, absent = _live()
-        if absent:
-            raise Refused(
-                f"the cluster cannot be configured: {absent}", "apply hadb.cluster.start on both nodes"
-            )
-        new = cib_merge.merge(cib, wanted)
-        found = cib_plan.compared(cib, new, wanted)
-        if not found:
-            return done
-        planned = _judged(cib, new, wanted, allow_restart, found.changes())
-        leaving = cib_merge.leaving(cib, new, _stops(planned))
-        # A run that was interrupted may have told them to stop.
-        told = leaving and all(map(cib_merge.is_stopped, leaving))
-        if told or _patched(cib, cib_merge.with_stopped(new, leaving)):
-            done = done or [str(action) for action in planned]
-            if not leaving:
-                return done
-            _wait_stopped([item.get("id") for item in leaving])
-    raise HadbError(
-        f"the cluster's configuration was changed by somebody else {_TRIES} times meanwhile. What to do: find out who writes it, then run again"
-    )
-
-
-def _stops(actions):
-    return {action.target for action in actions if action.what == "stop"}
-
-
-def _wait_stopped(names):
-    """Wait before they are removed: of a resource that it only found running, Pacemaker keeps no parameters for the stop."""
-    __salt__["pacemaker.settled"](expected=[])
-    resources = status()["resources"]
-    active = [name for name in names if resources.get(name, {}).get("active")]
-    if active:
-        raise HadbError(
-            f"{', '.join(active)} left the pillar and has not stopped. What to do: see `salt-run hadb.status`, then run again"
-        )
-
-
-def _judged(cib, new, wanted, allow_restart, changes):
-    """Return what Pacemaker would do with the new CIB; refuse what must not happen."""
-    state = status()
-    cib_guard.refuse_unready(state, wanted.nodes, first=not cib_merge.owned(cib))
-    cib_guard.refuse_missing_agents(cib_agents.named(new) - cib_agents.named(cib), _installed)
-    verify = ["crm_verify", "--verbose", "--xml-pipe"]
-    verified = _run(verify, stdin=_text(new), answers=(0, _CONFIG), hide=secrets(cib))
-    errors = cib_guard.verify_errors(verified.code, f"{verified.out}\n{verified.err}")
-    if errors:
-        raise Refused(
-            f"Pacemaker would not accept this configuration: {'; '.join(errors)}", "correct the pillar"
-        )
-    planned, anyway = _simulated(new), _simulated(cib)
-    running = {name for name, resource in state["resources"].items() if resource["active"]}
-    cib_guard.refuse_unstopped(cib_merge.leaving(cib, new, running - _stops(planned)))
-    found = cib_simulation.disruptions(planned, anyway, cib_guard.interruptible(cib, wanted))
-    if not allow_restart or any(action.what == "fence" for action in found):
-        cib_guard.refuse_disruptions(found, changes)
-    return planned
-
-
-def _installed(family):
-    """Return the agents of a family that this node has; none, which Pacemaker has no exit code for, is an answer."""
-    answer = _run(["crm_resource", f"--list-agents={family}", "--output-as=xml"], answers=(0, _ERROR))
-    if answer.code == _ERROR and "No agents found" in answer.out + answer.err:
-        return []
-    return _read(cib_agents.agents, answer.out)
-
-
-def _simulated(cib):
-    return cluster.simulated(__salt__["cmd.run_all"], cib)
-
-
-def _text(cib):
-    return ET.tostring(cib, encoding="unicode")
-
-
-def _patched(old, new):
-    """Write the difference as one patch; return whether it was made against the configuration still in force."""
-    patch, seen = _difference(old, new), cib_merge.version(old)
-    for _ in range(_TRIES):
-        guarded = cib_merge.guarded(patch, seen[2])
-        push = ["cibadmin", "--patch", "--xml-pipe"]
-        if _run(push, stdin=guarded, answers=(0, _OLD), hide=secrets(old)).code == 0:
-            return True
-        # A busy cluster updates the status section all the time; that does not touch the configuration.
-        now, absent = _live()
-        seen = cib_merge.version(now)
-        if absent or seen[:2] != cib_merge.version(old)[:2]:
-            return False
-    return False
-
-
-def _difference(old, new):
-    with tempfile.TemporaryDirectory(prefix="hadb-cib-") as directory:
-        files = []
-        for name, cib in (("old", old), ("new", new)):
-            path = Path(directory, f"{name}.xml")
-            path.touch(mode=0o600)
-            path.write_bytes(ET.tostring(cib))
-            files.append(str(path))
-        return _run(["crm_diff", "--original", files[0], "--new", files[1]], answers=(1,)).out
+    return cib.simulate(host(globals()), document, standby, online, lost, move, ban, resource, maintenance)
 
 
 def agents(standard="ocf:heartbeat"):
@@ -378,8 +128,7 @@ def agents(standard="ocf:heartbeat"):
 
         salt db1 pacemaker.agents stonith
     """
-    answer = _run(["crm_resource", f"--list-agents={standard}", "--output-as=xml"])
-    return _read(cib_agents.agents, answer.out)
+    return cib.agents(host(globals()), standard)
 
 
 def metadata(agent):
@@ -399,7 +148,7 @@ def metadata(agent):
 
         salt db1 pacemaker.metadata ocf:heartbeat:mysql
     """
-    return _read(cib_agents.metadata, _run(["crm_resource", f"--show-metadata={agent}"]).out)
+    return cib.metadata(host(globals()), agent)
 
 
 def properties():
@@ -415,10 +164,357 @@ def properties():
 
         salt db1 pacemaker.properties
     """
-    answer = _run(["crm_attribute", "--list-options=cluster", "--all", "--output-as=xml"], answers=(0, _USAGE))
-    if answer.code == 0:
-        return _read(cib_agents.properties, answer.out)
-    # Before Pacemaker 3 each daemon knows its own, and crm_attribute does not know the option.
-    programs = [f"{folder}/{name}" for folder in _FOLDERS for name in _DAEMONS]
-    answers = [_run([name, "metadata"]).out for name in filter(salt.utils.path.which, programs)]
-    return {name: told for text in answers for name, told in _read(cib_agents.properties, text).items()}
+    return cib.properties(host(globals()))
+
+
+def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
+    """
+    Internal. Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
+
+    document
+        As in ``plan``.
+
+    ``{"goes": ["group g_mysql", ...], "under_way": False, "refused": "", "remarks": [...]}``; ``under_way`` is whether ``adopt``
+    has begun here and not come to its end, ``refused`` why it cannot be done. Nothing is changed.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.adoption "$(cat document.json)"
+    """
+    return cib_adoption.adoption(host(globals()), document)
+
+
+def settled(timeout=120, expected=None):
+    """
+    Wait until Pacemaker has nothing left to do and every resource is active.
+
+    timeout
+        Seconds to wait at most; 0 only looks.
+    expected
+        Ids of the resources that must be active; default: all that nobody holds.
+
+    Returns ``{"settled": bool, "waited": seconds, "lacking": [sentences]}``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.settled timeout=60
+    """
+    return moves.settled(host(globals()), timeout, expected)
+
+
+@arguments.checked
+def standby(node, timeout=120, test=False, force=False):
+    """
+    Put a node into standby, until ``online`` is called: its resources move away.
+
+    node
+        Its name in the cluster.
+    timeout
+        Seconds to wait until everything has moved.
+    test
+        Dry run: only say what would be done.
+    force
+        Also while a backup or restore runs on this node; ``ended`` then names it.
+
+    Returns what ``settled`` returns. ``pacemaker.simulate standby=db2`` tells before what will move.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.standby db2
+    """
+    return moves.standby(host(globals()), node, timeout, test, force)
+
+
+@arguments.checked
+def online(node, timeout=120, test=False):
+    """
+    End a node's standby, the lasting one and the one until its next restart.
+
+    node
+        Its name in the cluster.
+    timeout
+        Seconds to wait until everything that belongs there has started.
+    test
+        Dry run: only say what would be done.
+
+    Returns what ``settled`` returns.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.online db2
+    """
+    return moves.online(host(globals()), node, timeout, test)
+
+
+@arguments.checked
+def maintenance(enabled, test=False):
+    """
+    Switch the maintenance mode of the whole cluster; in it Pacemaker starts, stops and monitors nothing.
+
+    enabled
+        ``True`` or ``False``.
+    test
+        Dry run: only say what would be done.
+
+    Returns whether the cluster is in maintenance mode now. Resources go on running and are not watched;
+    a node that is lost is still fenced.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.maintenance True
+    """
+    return moves.maintenance(host(globals()), enabled, test)
+
+
+@arguments.checked
+def cleanup(resource=None, timeout=120, test=False):
+    """
+    Forget failures, so that Pacemaker tries again.
+
+    resource
+        The id of a resource or group; default: all.
+    timeout
+        Seconds to wait until Pacemaker has nothing left to do, and again until what was tried anew runs. 0 waits
+        for neither.
+    test
+        Dry run: only say what would be done.
+
+    Returns what ``settled`` returns. Refuses when Pacemaker is still busy after that time: a cleanup takes the
+    resource from the node's executor for a moment, and a start that meets this ends the controller's connection to it.
+    Everything on the node counts as failed then, and the node is fenced (Pacemaker 3.0.0, docs/runbook.md).
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.cleanup db-server
+    """
+    return moves.cleanup(host(globals()), resource, timeout, test)
+
+
+@arguments.checked
+def move(node, resource=moves.GROUP, timeout=moves._MOVE, force=False, test=False, by="pacemaker.move"):
+    """
+    Move a resource to another node and leave no constraint behind.
+
+    node
+        Where to.
+    resource
+        The id of a group or primitive; default: the database group.
+    timeout
+        Seconds that the move may take.
+    force
+        Move also where ``takeover`` says that the node could not run it, a transaction does not end, or a backup or
+        restore runs on this node; ``ended`` then names that.
+    test
+        Dry run: only say what would be done.
+    by
+        The command that ``hadb.history`` is to name.
+
+    Returns what ``settled`` returns; where the resource is not on the node afterwards (it went back, or the
+    time was too short), that is lacking. Refuses when an operator's own preference or ban would be lifted
+    by it, and, before anything stops, when a step of the move is known to fail. A resource that is there already is
+    not moved. On the active node it waits for a moment without a transaction, and refuses when none comes.
+    ``killed`` is added where this node's server did not stop in time, and ``cut_off`` names the sessions that were not idle.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.move db2
+    """
+    return moves.move(host(globals()), node, resource, timeout, force, test, by)
+
+
+@arguments.checked
+def stop(resource=moves.GROUP, timeout=moves._MOVE, test=False, force=False):
+    """
+    Stop a resource, and what needs it, until ``start`` is called.
+
+    resource
+        The id of a resource or group; default: the database group.
+    timeout
+        Seconds that the stop may take.
+    test
+        Dry run: only say what would be done.
+    force
+        Also while a backup or restore runs on this node; ``ended`` then names it.
+
+    Returns what ``settled`` returns. ``status`` lists it among the holds, and no run of hadb lifts it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.stop
+    """
+    return moves.stop(host(globals()), resource, timeout, test, force)
+
+
+@arguments.checked
+def start(resource=moves.GROUP, timeout=moves._MOVE, test=False):
+    """
+    End what ``stop`` or ``crm resource stop`` has begun.
+
+    resource
+        The id of a resource or group; default: the database group.
+    timeout
+        Seconds that the start may take.
+    test
+        Dry run: only say what would be done.
+
+    Returns what ``settled`` returns.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.start
+    """
+    return moves.start(host(globals()), resource, timeout, test)
+
+
+@arguments.checked
+def ban(resource, node, timeout=120, test=False, force=False):
+    """
+    Forbid a resource to run on a node, until ``clear`` is called.
+
+    resource
+        The id of a resource or group.
+    node
+        The node's name in the cluster.
+    timeout
+        Seconds to wait until it has left the node.
+    test
+        Dry run: only say what would be done.
+    force
+        Also while a backup or restore runs on this node; ``ended`` then names it.
+
+    Returns what ``settled`` returns. ``status`` lists the ban among the holds, and no run of hadb lifts it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.ban db db2
+    """
+    return moves.ban(host(globals()), resource, node, timeout, test, force)
+
+
+@arguments.checked
+def clear(resource, node=None, timeout=120, test=False):
+    """
+    Lift the bans and preferences of a resource that ``ban`` or a tool's ``move`` has left.
+
+    resource
+        The id of a resource or group.
+    node
+        Only those for this node; default: all.
+    timeout
+        Seconds to wait until everything has settled.
+    test
+        Dry run: only say what would be done.
+
+    Returns what ``settled`` returns. Constraints of the configuration are not touched.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.clear db
+    """
+    return moves.clear(host(globals()), resource, node, timeout, test)
+
+
+@arguments.checked
+def fence(node, confirm, test=False, by="pacemaker.fence"):
+    """
+    Fence a node: its power is cut, now.
+
+    node
+        Its name in the cluster.
+    confirm
+        The node's name again. Anything else refuses.
+    test
+        Dry run: only say what would be done.
+    by
+        The command that ``hadb.history`` is to name.
+
+    Returns the newest entry of the fencing history, as a list. Waits until fencing has ended, 600 s at most;
+    raises an error when it failed.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.fence db2 confirm=db2
+    """
+    return moves.fence(host(globals()), node, confirm, test, by)
+
+
+def takeover(node: str | None = None, resource: str = moves.GROUP) -> dict[str, Any]:
+    """
+    Return whether everything would start on the other node if the active one were lost now.
+
+    node
+        The node that would have to take over; default: the one that does not run the database.
+    resource
+        The id of a resource or group; default: the database group, with its addresses.
+
+    Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its
+    server counts too (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere),
+    ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``code``, ``found`` and ``remedy``, the command
+    that fixes it. ``findings`` has the same with ``node`` and ``severity``: what is wrong with the service or its backups.
+    Raises an error when that cannot be told: no cluster here, or no such resource.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.takeover
+    """
+    return readiness.takeover(host(globals()), node, resource)
+
+
+def headline() -> str:
+    """
+    Return in one line whether the database runs and whether the other node can take over, or what is due.
+
+    The first line of ``salt-run hadb.status``, as far as this node knows it; it needs no Salt master. ``hadb-status`` prints it.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call --local pacemaker.headline
+    """
+    return readiness.headline(host(globals()))
+
+
+def device_faults(node: str) -> list[dict[str, Any]]:
+    """
+    Internal. Return why this node could not fence another one by the devices that the pillar has for it beside its BMC.
+
+    node
+        The node that would be fenced.
+
+    The agent of each device is asked for the power, and what it says about itself is held against the pillar. ``[{"found",
+    "remedy", "warning"}]``; nothing means that all devices answer for a machine that is on, or that there are none.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 pacemaker.device_faults db2
+    """
+    return readiness.device_faults(host(globals()), node)

@@ -3,26 +3,13 @@
 Each node makes its own key. Only requests and certificates travel.
 """
 
-import base64
-import shutil
-import socket
-import tempfile
-import time
-from pathlib import Path
 from typing import Any
 
-import salt.utils.path
-
-from hadb_core.corosync import corosync_runtime, quorum
-from hadb_core.errors import NotProven
-from hadb_core.process import runner
+from hadb_core.corosync import quorum
+from hadb_core.ops import qdevice
+from hadb_minion import host
 
 __virtualname__ = "qdevice"
-
-_OF_NODE, _OF_DEVICE = Path("/etc/corosync/qdevice/net/nssdb"), Path("/etc/corosync/qnetd/nssdb")
-_UNIT = "corosync-qdevice.service"
-_CONNECT, _VOTE = 5, 60  # s
-_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
@@ -44,13 +31,7 @@ def status(cluster_name: str, address: str, port: int = quorum.PORT) -> dict[str
 
         salt 'db*' qdevice.status nova-db 10.20.0.30
     """
-    connected = quorum.is_connected(_tool(), address, port)
-    is_certified = f'"CN={cluster_name}"' in _stored(_OF_NODE, "Cluster Cert")
-    return {
-        "connected": connected,
-        "reachable": connected or _listens(address, port),
-        "ca": _stored(_OF_NODE, "QNet CA", "-a") if is_certified else "",
-    }
+    return qdevice.status(host(globals()), cluster_name, address, port)
 
 
 def authority() -> str:
@@ -62,7 +43,7 @@ def authority() -> str:
 
         salt witness qdevice.authority
     """
-    return _stored(_OF_DEVICE, "QNet CA", "-a")
+    return qdevice.authority(host(globals()))
 
 
 def request(cluster_name: str, ca: str) -> str:
@@ -79,12 +60,7 @@ def request(cluster_name: str, ca: str) -> str:
 
         salt db1 qdevice.request nova-db "$CA"
     """
-    if _tool():
-        _run("systemctl", "stop", _UNIT)
-    shutil.rmtree(_OF_NODE, ignore_errors=True)
-    _certutil("corosync-qdevice-net-certutil", ca.encode(), "-i")
-    _run("corosync-qdevice-net-certutil", "-r", "-n", cluster_name)
-    return base64.b64encode((_OF_NODE / "qdevice-net-node.crq").read_bytes()).decode()
+    return qdevice.request(host(globals()), cluster_name, ca)
 
 
 def sign(cluster_name: str, asked: str) -> str:
@@ -99,8 +75,7 @@ def sign(cluster_name: str, asked: str) -> str:
 
         salt witness qdevice.sign nova-db "$REQUEST"
     """
-    _certutil("corosync-qnetd-certutil", base64.b64decode(asked), "-s", "-n", cluster_name)
-    return base64.b64encode((_OF_DEVICE / f"cluster-{cluster_name}.crt").read_bytes()).decode()
+    return qdevice.sign(host(globals()), cluster_name, asked)
 
 
 def accept(certificate: str) -> None:
@@ -115,9 +90,7 @@ def accept(certificate: str) -> None:
 
         salt db1 qdevice.accept "$CERTIFICATE"
     """
-    _certutil("corosync-qdevice-net-certutil", base64.b64decode(certificate), "-M")
-    # A copy of the key, for nodes that share one.
-    (_OF_NODE / "qdevice-net-node.p12").unlink(missing_ok=True)
+    qdevice.accept(host(globals()), certificate)
 
 
 def follow() -> None:
@@ -131,48 +104,4 @@ def follow() -> None:
 
         salt db1 qdevice.follow
     """
-    cmap = corosync_runtime.parse_cmap(_run("corosync-cmapctl", "quorum.").out)
-    host, port = cmap.get("quorum.device.net.host"), cmap.get("quorum.device.net.port", quorum.PORT)
-    if host is None:
-        _run("systemctl", "disable", "--now", _UNIT)
-        return
-    # With Corosync, whoever starts that: a stop of Corosync ends it too.
-    _run("systemctl", "add-wants", "corosync.service", _UNIT)
-    _run("systemctl", "restart", _UNIT)
-    deadline = time.monotonic() + _VOTE
-    while not quorum.is_connected(_tool(), str(host), int(port)):
-        if time.monotonic() > deadline:
-            raise NotProven(
-                "corosync-qdevice was started",
-                f"it has no connection to {host} after {_VOTE} s",
-                f"`journalctl -u {_UNIT}` says why. Until it votes, the loss of either node stops the database",
-            )
-        time.sleep(0.5)
-
-
-def _tool() -> str:
-    """Return what the daemon says of itself, ``""`` where it does not run."""
-    if not salt.utils.path.which("corosync-qdevice-tool"):
-        return ""
-    return _run("corosync-qdevice-tool", "-s", answers=range(256)).out
-
-
-def _stored(database: Path, nickname: str, *how: str) -> str:
-    if not (database / "cert9.db").exists():
-        return ""
-    return _run("certutil", "-L", "-d", str(database), "-n", nickname, *how, answers=(0, 255)).out.strip()
-
-
-def _listens(address: str, port: int) -> bool:
-    try:
-        socket.create_connection((address, port), _CONNECT).close()
-    except OSError:
-        return False
-    return True
-
-
-def _certutil(program: str, given: bytes, *words: str) -> None:
-    with tempfile.NamedTemporaryFile(prefix="hadb-") as file:
-        file.write(given)
-        file.flush()
-        _run(program, *words, "-c", file.name)
+    qdevice.follow(host(globals()))

@@ -1,22 +1,11 @@
 """SBD on this node: Debian's daemon, its LUN and its watchdog. See docs/howto/sbd.md."""
 
-import socket
-import time
-from pathlib import Path
 from typing import Any
 
-from hadb_core import MANAGED, files, timeouts
-from hadb_core.effects import cluster, sbd_lun, transport, watchdog
-from hadb_core.errors import CommandFailed, NotProven, Refused, Unreadable
-from hadb_core.process import runner
-from hadb_core.storage import block_lun, sbd, sbd_plan
+from hadb_core.ops import sbd
+from hadb_minion import host
 
 __virtualname__ = "sbd"
-
-_UNIT = "sbd.service"
-_CIBADMIN = Path("/usr/sbin/cibadmin")
-_STOP = 30  # s
-_run = runner(lambda: __salt__)
 
 
 def __virtual__() -> str:
@@ -38,32 +27,7 @@ def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
 
         salt 'db*' sbd.status
     """
-    document = document or __salt__["hadb.document"]()
-    wanted, text = sbd.wanted(document), files.read(sbd.CONFIG) or ""
-    known: dict[str, Any] = {"wwid": sbd.configured_wwid(text)}
-    if not (wanted or known["wwid"]):
-        return known
-    daemon = _unit(_UNIT)
-    known["running"] = daemon["ActiveState"] == "active"
-    known["active"] = Path("/dev", document["storage"]["vg"], document["storage"]["lv"]).exists()
-    if not wanted:
-        return {**known, "holds_pacemaker": known["running"] and _holds_pacemaker(daemon)}
-    device, run_all, lun = sbd.configured_device(text), __salt__["cmd.run_all"], _lun(wanted.wwid)
-    is_watched = known["running"] and lun and Path(wanted.device).exists()
-    return {
-        **known,
-        "corosync": _unit("corosync.service")["ActiveState"] == "active",
-        "configured": text == sbd.config(wanted) and daemon["UnitFileState"] == "enabled",
-        "other_device": ""
-        if Path(device or wanted.device).resolve() == Path(wanted.device).resolve()
-        else device,
-        "own_watchdog": sbd.own_watchdog(text),
-        "watchdog": watchdog.described(run_all, wanted.watchdog),
-        "watchdog_in_use": bool(known["wwid"]) and sbd.configured_watchdog(text) == wanted.watchdog,
-        "path_failover": transport.planned_failover(run_all, [wanted.wwid], document["storage"]["multipath"]),
-        "lun": lun,
-        "write_error": sbd_lun.write_error(wanted.device) if is_watched else "",
-    }
+    return sbd.status(host(globals()), document)
 
 
 def lun() -> str:
@@ -75,22 +39,7 @@ def lun() -> str:
 
         salt 'db*' sbd.lun
     """
-    return sbd.configured_wwid(files.read(sbd.CONFIG) or "")
-
-
-def relied_on() -> bool:
-    """Internal. Return whether the CIB fences by SBD; without a running Pacemaker its saved CIB is asked.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' sbd.relied_on
-    """
-    if not _CIBADMIN.exists():
-        return False
-    root, _ = cluster.last_cib(__salt__["cmd.run_all"])
-    return any(one.get("type") in sbd.AGENTS for one in root.iterfind("configuration/resources//primitive"))
+    return sbd.lun(host(globals()))
 
 
 def create(document: dict[str, Any], timeout: int = 0) -> None:
@@ -107,12 +56,7 @@ def create(document: dict[str, Any], timeout: int = 0) -> None:
 
         salt-call sbd.create "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    wanted = _wanted(document)
-    if _lun(wanted.wwid) != {"header": None, "content": []}:
-        raise Refused(f"LUN {wanted.wwid} is not blank, or not seen", "`salt-run hadb.check`")
-    device = _mapped(wanted)
-    timeout = timeout or sbd_plan.new_header(wanted, [status(document)])["timeout"]
-    _run("sbd", "-d", device, "-1", str(timeout), "-4", str(timeouts.msgwait(timeout)), "create")
+    sbd.create(host(globals()), document, timeout)
 
 
 def arm(document: dict[str, Any]) -> None:
@@ -127,34 +71,7 @@ def arm(document: dict[str, Any]) -> None:
 
         salt-call sbd.arm "$(salt-call --out=json hadb.document | jq -c .local)"
     """
-    wanted = _wanted(document)
-    _mapped(wanted)
-    files.keep(sbd.CONFIG, MANAGED)
-    files.replace(sbd.CONFIG, sbd.config(wanted))
-    # This also has systemd read hadb's drop-in.
-    _run("systemctl", "enable", _UNIT)
-    if _unit("corosync.service")["ActiveState"] != "active":
-        return
-    # The unit starts only as another's dependency. A unit of the moment leaves Corosync and Pacemaker out of a failure.
-    needs = (f"--property=Requires={_UNIT}", f"--property=After={_UNIT}")
-    try:
-        _run(
-            "systemd-run",
-            "--quiet",
-            "--wait",
-            "--collect",
-            *needs,
-            "true",
-            timeout=_msgwait(wanted) + 60,
-        )
-    except CommandFailed as error:
-        # Corosync requires sbd: one that cannot start would keep the node out of the cluster after its next boot.
-        if not relied_on():
-            files.replace(sbd.CONFIG, sbd.SWITCHED_OFF)
-        raise Refused(
-            f"sbd does not start with the watchdog {wanted.watchdog}: {_last_error()}",
-            "`journalctl -u sbd` there",
-        ) from error
+    sbd.arm(host(globals()), document)
 
 
 def disarm() -> None:
@@ -166,23 +83,7 @@ def disarm() -> None:
 
         salt db1 sbd.disarm
     """
-    if relied_on():
-        raise Refused(
-            "the CIB fences by SBD, and would assume that this node was reset when it was not",
-            f"take {sbd.KEY} out of the pillar, then `salt-run hadb.deploy`",
-        )
-    if _unit(_UNIT)["ActiveState"] == "active":
-        # What the unit's ExecStop does; `systemctl stop` would take Corosync with it.
-        _signal("TERM")
-        deadline = time.monotonic() + _STOP
-        while _unit(_UNIT)["ActiveState"] not in ("inactive", "failed"):
-            if time.monotonic() > deadline:
-                raise NotProven(
-                    "sbd was told to stop", f"it runs after {_STOP} s", "`journalctl -u sbd` there"
-                )
-            time.sleep(0.2)
-        _run("systemctl", "reset-failed", _UNIT)
-    files.replace(sbd.CONFIG, sbd.SWITCHED_OFF)
+    sbd.disarm(host(globals()))
 
 
 def ping(node: str) -> int:
@@ -197,16 +98,7 @@ def ping(node: str) -> int:
 
         salt db1 sbd.ping db2
     """
-    wanted = _wanted(__salt__["hadb.document"]())
-    # `sbd ping` exits with 0 whether or not its message was written, or answered.
-    why = sbd_lun.write_error(wanted.device)
-    if why:
-        raise Refused(*sbd_plan.unwritable(wanted, why))
-    msgwait = _msgwait(wanted)
-    _run("sbd", "-d", wanted.device, "ping", node, timeout=msgwait + 30)
-    if sbd.message(_run("sbd", "-d", wanted.device, "list").out, node) != "clear":
-        raise Refused(f"{node} has not read its SBD mailbox within {msgwait} s", "`journalctl -u sbd` there")
-    return msgwait
+    return sbd.ping(host(globals()), node)
 
 
 def stall(confirm: str = "") -> None:
@@ -221,68 +113,4 @@ def stall(confirm: str = "") -> None:
 
         salt db2 sbd.stall confirm=db2
     """
-    name = socket.gethostname()
-    if confirm != name:
-        raise Refused(f"this would reset {name}", f"add confirm={name}")
-    _signal("STOP")
-
-
-def _wanted(document: dict[str, Any]) -> sbd.Wanted:
-    wanted = sbd.wanted(document)
-    if wanted:
-        return wanted
-    raise Refused(f"the pillar has no {sbd.KEY}", "docs/howto/sbd.md")
-
-
-def _msgwait(wanted: sbd.Wanted) -> int:
-    header = sbd.header(sbd_lun.start(wanted.device))
-    if header:
-        return int(header["msgwait"])
-    raise Refused(f"LUN {wanted.wwid} has no SBD header", "`salt-run hadb.deploy`")
-
-
-def _mapped(wanted: sbd.Wanted) -> str:
-    """Return the LUN's device file. Raises Refused where it has no multipath map."""
-    _run("udevadm", "settle")
-    if not Path(wanted.device).exists():
-        raise Refused(
-            f"LUN {wanted.wwid} has no multipath map", "`multipath -ll`; allow it in /etc/multipath.conf"
-        )
-    return wanted.device
-
-
-def _lun(wwid: str) -> dict[str, Any] | None:
-    """Return SBD's header on a LUN and what else is on it; None where the LUN is not seen."""
-    # This also drops what the kernel has cached of the LUN.
-    for found in __salt__["halvm.luns"]([wwid]):
-        try:
-            with Path(found["device"]).open("rb") as stream:
-                header = sbd.header(stream.read(sbd.METADATA_BYTES))
-        except OSError as error:
-            raise Unreadable(found["device"], error.strerror or str(error)) from error
-        kinds = {one["type"] for one in found["signatures"]} - ({block_lun.DATA} if header else set())
-        return {"header": header, "content": [*sorted(kinds), *found["holders"], *found["mounts"]]}
-    return None
-
-
-def _holds_pacemaker(daemon: dict[str, str]) -> bool:
-    """Return whether the running Pacemaker has shaken hands with sbd, as it does with Debian's own settings."""
-    pacemaker, since = _unit("pacemaker.service"), "ActiveEnterTimestampMonotonic"
-    if pacemaker["ActiveState"] != "active" or int(pacemaker[since]) < int(daemon[since]):
-        return False
-    environment = files.read(f"/proc/{pacemaker['MainPID']}/environ") or ""
-    return "SBD_SYNC_RESOURCE_STARTUP=no" not in environment.split("\0")
-
-
-def _last_error() -> str:
-    said = _run("journalctl", "--boot", "--identifier=sbd", "--priority=err", "--lines=1", "--output=cat").out
-    return " ".join(said.split()) or "it logs no error"
-
-
-def _unit(name: str) -> dict[str, str]:
-    asked = "--property=ActiveState,UnitFileState,MainPID,ActiveEnterTimestampMonotonic"
-    return dict(line.split("=", 1) for line in _run("systemctl", "show", asked, name).out.splitlines())
-
-
-def _signal(name: str) -> None:
-    _run("systemctl", "kill", "--kill-who=main", f"--signal={name}", _UNIT)
+    sbd.stall(host(globals()), confirm)

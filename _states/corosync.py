@@ -4,9 +4,11 @@ from typing import Any
 
 from hadb_core.corosync import corosync_authkey, corosync_plan, corosync_wanted, quorum
 from hadb_core.errors import HadbError, Refused
+from hadb_core.ops import corosync, corosync_files
 from hadb_core.orch import remote
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan
+from hadb_minion import host
 
 __virtualname__ = "corosync"
 
@@ -38,7 +40,7 @@ def configured(
 
     def plan() -> Plan:
         wanted = corosync_wanted.wanted(cluster_name, nodes, settings)
-        text, running = __salt__["corosync.configuration"](name), __salt__["corosync.running"]()
+        text, running = corosync_files.configuration(host(globals()), name), corosync.running(host(globals()))
         return corosync_plan.plan(text, wanted, name, running=running)
 
     return converge(
@@ -68,8 +70,8 @@ def authkey_present(name: str, pillar_key: str = "hadb:corosync:authkey") -> dic
     """
 
     def plan() -> Plan:
-        want = __salt__["corosync.authkey_pillar_fingerprint"](pillar_key)
-        have, running = __salt__["corosync.authkey"](), __salt__["corosync.running"]()
+        want = corosync_files.authkey_pillar_fingerprint(host(globals()), pillar_key)
+        have, running = corosync_files.authkey(host(globals())), corosync.running(host(globals()))
         return corosync_authkey.plan_node(have, want, pillar_key, running=running)
 
     return converge(

@@ -9,9 +9,11 @@ from typing import Any
 from hadb_core.database import db_access, db_content, db_datadir, db_paths
 from hadb_core.effects import db_contents, server_paths
 from hadb_core.errors import HadbError, Invalid
+from hadb_core.ops import server
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pillar import access
 from hadb_core.plan import Plan, Step
+from hadb_minion import host
 
 __virtualname__ = "dbinstance"
 
@@ -49,13 +51,13 @@ def initialised(
     args = {"datadir": name, "flavour": flavour, "user": user, "config": config}
 
     def plan() -> Plan:
-        place = db_datadir.Place(**__salt__["dbinstance.place"](name, mount_point))
+        place = db_datadir.Place(**server.place(host(globals()), name, mount_point))
         steps = db_datadir.plan(
             place,
             datadir=name,
             mount_point=mount_point,
             flavour=flavour,
-            uid=__salt__["dbinstance.user_id"](user),
+            uid=server.user_id(host(globals()), user),
             test=__opts__["test"],
             args=args,
         )
@@ -126,8 +128,8 @@ def content_present(
     said |= {"other_accounts": other_accounts, "close": close}
     try:
         target = access.wanted(said, __pillar__)
-        if __opts__["test"] and not __salt__["dbinstance.ping"](socket, name):
-            place = db_datadir.Place(**__salt__["dbinstance.place"](name, mount_point))
+        if __opts__["test"] and not server.ping(host(globals()), socket, name):
+            place = db_datadir.Place(**server.place(host(globals()), name, mount_point))
             return converge(
                 name,
                 plan=lambda: _prediction(target, flavour, place),
@@ -135,10 +137,10 @@ def content_present(
                 test=True,
                 done="",
             )
-        served = __salt__["dbinstance.serve"](name, flavour, socket, pid_file, config)
+        served = server.serve(host(globals()), name, flavour, socket, pid_file, config)
     except HadbError as error:
         return {"name": name, "result": False, "changes": {}, "comment": str(error)}
-    ret = db_contents.Server(__salt__["cmd.run_all"], served, flavour).converge(
+    ret = db_contents.Server(host(globals()).run_all, served, flavour).converge(
         name, target, __opts__["test"]
     )
     if served != socket:
@@ -156,6 +158,6 @@ def _prediction(target: db_content.Wanted, flavour: str, place: db_datadir.Place
 
 def _release(ret: dict[str, Any]) -> None:
     try:
-        __salt__["dbinstance.release"]()
+        server.release(host(globals()))
     except HadbError as error:
         ret.update(result=False, comment=f"{ret['comment']}\n{error}")

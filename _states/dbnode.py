@@ -8,9 +8,11 @@ from typing import Any
 from hadb_core.database import db_apparmor, db_config, db_directories, db_node, db_paths
 from hadb_core.effects import server_paths
 from hadb_core.errors import Invalid, NotReady
+from hadb_core.ops import server_node, server_trial
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
+from hadb_minion import host
 
 __virtualname__ = "dbnode"
 
@@ -44,7 +46,7 @@ def identity_present(name: str, group: str, uid: int, gid: int, home: str) -> di
     wanted = db_node.Identity(name, group, uid, gid, home)
 
     def plan() -> Plan:
-        there = __salt__["dbnode.identities"](asdict(wanted))
+        there = server_node.identities(host(globals()), asdict(wanted))
         return db_node.plan_identity(there["users"], there["groups"], wanted)
 
     return _converge(name, plan, f"User {name} has uid {uid} and gid {gid}")
@@ -68,7 +70,7 @@ def units_masked(name: str, units: list[str] | None = None) -> dict[str, Any]:
     """
     return _converge(
         name,
-        lambda: db_node.plan_units(__salt__["dbnode.units"](units), **__salt__["dbnode.unit_of_cluster"]()),
+        lambda: db_node.plan_units(server_node.units(host(globals()), units), **server_node.unit_of_cluster(host(globals()))),
         "No unit can start a database server",
     )
 
@@ -110,7 +112,7 @@ def directories_present(
     told = db_config.named(settings, datadir=datadir, socket=socket, pid_file=pid_file, log_error=error_log)
 
     def plan() -> Plan:
-        rules, uses = __salt__["dbnode.read"](db_directories.TMPFILES), db_directories.local(told, name)
+        rules, uses = server_node.read(host(globals()), db_directories.TMPFILES), db_directories.local(told, name)
         return db_directories.plan(uses, server_paths.entries(uses), user, group, rules)
 
     return converge(
@@ -163,7 +165,7 @@ def apparmor_permits(
     """
 
     def plan() -> Plan:
-        facts = __salt__["dbnode.apparmor_facts"](flavour, binary)
+        facts = server_node.apparmor_facts(host(globals()), flavour, binary)
         rules = db_apparmor.rules(datadir, files, config, backups, tls, db_config.named(settings or {}))
         wanted = db_apparmor.override(flavour, rules, facts["profiles"], facts["local"])
         if wanted is None:
@@ -231,7 +233,7 @@ def configured(
             raise Invalid(found)
         text, there = (
             db_config.render(db_config.Server(*places, whole, mount_point)),
-            __salt__["dbnode.read"](name),
+            server_node.read(host(globals()), name),
         )
         steps = db_config.plan(name, there, text, user, server_paths.is_private(name, user))
         # A node without an option file may join a pair that has such a part: the preflight asks both nodes.
@@ -244,7 +246,7 @@ def configured(
             if found:
                 raise Invalid([*found, f"{name} was not changed."])
         try:
-            found = __salt__["dbtrial.faults"](
+            found = server_trial.faults(host(globals()), 
                 text, flavour, binary, settings, start=there != text, path=name, mount_point=mount_point
             )
         except NotReady:

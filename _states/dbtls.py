@@ -3,8 +3,10 @@
 from typing import Any
 
 from hadb_core.errors import Invalid
+from hadb_core.ops import server_tls
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan, Step
+from hadb_minion import host
 
 __virtualname__ = "dbtls"
 
@@ -35,7 +37,7 @@ def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) 
     exposed: list[str] = []
 
     def plan() -> Plan:
-        found = __salt__["dbtls.status"](hosts, socket)
+        found = server_tls.status(host(globals()), hosts, socket)
         if found["faults"] and found["outdated"]:
             raise Invalid([*found["faults"], "The server's certificate was not changed."])
         steps = []

@@ -11,10 +11,13 @@ from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
+from hadb_core.ops import node as node_ops
+from hadb_core.ops import system
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
+from hadb_minion import host
 
 __virtualname__ = "hadb"
 
@@ -47,7 +50,7 @@ def pillar_valid(name):
             - failhard: True
     """
     try:
-        faults = __salt__["hadb.faults"]()
+        faults = host(globals()).faults()
     except HadbError as error:
         return _ret(name, False, str(error))
     if faults:
@@ -101,7 +104,7 @@ def mod_beacon(name, sfun="turn_taken", beacon=True):
 
 
 def _lock():
-    return turn.path(__opts__["cachedir"], documents.minion_ids(__salt__["hadb.document"]()).values())
+    return turn.path(__opts__["cachedir"], documents.minion_ids(host(globals()).document()).values())
 
 
 def packages_whole(name):
@@ -115,7 +118,7 @@ def packages_whole(name):
     """
 
     def plan():
-        if __salt__["hadb.half_installed"]():
+        if node_ops.half_installed(host(globals())):
             return Plan((Step("finish_installation", "packages", "half installed", "installed"),))
         return Plan()
 
@@ -171,7 +174,7 @@ def work_found(name, nodes, sls=(), queue=1):
             - nodes: {db1: db1.example.org, db2: db2.example.org}
     """
     try:
-        document = __salt__["hadb.document"]()
+        document = host(globals()).document()
         # A node of release 1.3.0, as at the start of an upgrade, needs all three.
         questions = [list(due.TOPICS), list(due.QUESTIONS), list(due.SLS)]
         how = {"code": __salt__["hadb_master.code"](), **__salt__["hadb.this_run"]()}
@@ -214,7 +217,7 @@ def preflight_passed(name, topics):
             - topics: [system, luns]
     """
     try:
-        found = preflight.check(__salt__["hadb.document"](), __salt__["hadb_master.facts"](topics))
+        found = preflight.check(host(globals()).document(), __salt__["hadb_master.facts"](topics))
     except HadbError as error:
         return _ret(name, False, str(error))
     if found:
@@ -237,7 +240,7 @@ def adoptable(name, nodes):
     """
     ask = __salt__["hadb_master.ask"]
     try:
-        answered = ask("pacemaker.adoption", [__salt__["hadb.document"]()], nodes=nodes)
+        answered = ask("pacemaker.adoption", [host(globals()).document()], nodes=nodes)
         found = answered["found"].values()
         if any(one["under_way"] for one in found) or not any(one["goes"] for one in found):
             return _ret(name, not answered["failed"], remote.told(answered["failed"]) or "The adoption has begun")
@@ -267,7 +270,7 @@ def proven(name, proof, within=0):
             - within: 180
     """
     try:
-        document = __salt__["hadb.document"]()
+        document = host(globals()).document()
         deadline = time.monotonic() + (0 if __opts__["test"] else within)
         while True:
             found = proofs.prove(proof, document, __salt__["hadb_master.facts"](proofs.TOPICS[proof]))
@@ -295,7 +298,7 @@ def changes_kept(name):
     if __opts__["test"] or not any(done.get("changes") for done in __running__.values()):
         return _ret(name, True, "There is nothing to keep")
     try:
-        __salt__["hadb_write.flush"]()
+        system.flush(host(globals()))
     except HadbError as error:
         return _ret(name, False, f"What this run has changed may be lost by a power cut: {error}")
     return _ret(name, True, "What this run has changed is on the disk")
@@ -311,7 +314,7 @@ def node_reported(name):
           hadb.node_reported: []
     """
     try:
-        lacking = __salt__["hadb.lacking"]()
+        lacking = node_ops.lacking(host(globals()))
     except HadbError as error:
         return _ret(name, True, f"Cannot tell what is missing: {error}")
     if lacking:

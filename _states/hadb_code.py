@@ -7,6 +7,7 @@ from hadb_core.effects import installation
 from hadb_core.errors import HadbError
 from hadb_core.outcome import converge
 from hadb_core.plan import Plan, Step
+from hadb_minion import host
 
 __virtualname__ = "hadb"
 
@@ -36,7 +37,7 @@ def code_installed(name: str) -> dict[str, Any]:
 
     def apply(_: Plan) -> None:
         try:
-            installation.install(__salt__["cmd.run_all"], package)
+            installation.install(host(globals()).run_all, package)
         except OSError as error:
             raise HadbError(f"cannot install {package}: {error}") from None
 

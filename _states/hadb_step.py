@@ -5,6 +5,7 @@ from typing import Any
 from hadb_core.errors import HadbError
 from hadb_core.orch import step
 from hadb_core.pillar import document as documents
+from hadb_minion import host
 
 __virtualname__ = "hadb"
 
@@ -34,7 +35,7 @@ def applied(name: str, minions: list[str], sls: str) -> dict[str, Any]:
     """
     test = bool(__opts__["test"])
     try:
-        names = {minion: node for node, minion in documents.minion_ids(__salt__["hadb.document"]()).items()}
+        names = {minion: node for node, minion in documents.minion_ids(host(globals()).document()).items()}
         nodes = {names.get(minion, minion): minion for minion in minions}
         how = {"test": test, "queue": False, **__salt__["hadb.this_run"]()}
         answered = __salt__["hadb_master.ask"]("state.sls", [sls], how, nodes=nodes)

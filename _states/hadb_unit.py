@@ -3,7 +3,9 @@
 from typing import Any
 
 from hadb_core.errors import HadbError
+from hadb_core.ops import units
 from hadb_core.process import run
+from hadb_minion import host
 
 __virtualname__ = "hadb_unit"
 
@@ -23,7 +25,7 @@ def enabled(name: str) -> dict[str, Any]:
         corosync:
           hadb_unit.enabled: []
     """
-    if __salt__["hadb_unit.well"](name):
+    if units.well(host(globals()), name):
         return _well(name, f"{name} starts at boot")
     return _service("enabled", name)
 
@@ -39,7 +41,7 @@ def running(name: str) -> dict[str, Any]:
         blk-availability:
           hadb_unit.running: []
     """
-    if __salt__["hadb_unit.well"](name, running=True):
+    if units.well(host(globals()), name, running=True):
         return _well(name, f"{name} runs, and starts at boot")
     if not __opts__["test"]:
         # A unit that this one triggers may have been removed and written again; Salt only looks at this one.
@@ -61,7 +63,7 @@ def told(name: str) -> dict[str, Any]:
     if not __opts__["test"]:
         # One that does not run reads it at its start.
         try:
-            run(__salt__["cmd.run_all"], ["systemctl", "kill", "--signal=HUP", name], answers=range(256))
+            run(host(globals()).run_all, ["systemctl", "kill", "--signal=HUP", name], answers=range(256))
         except HadbError as error:
             return {"name": name, "result": False, "changes": {}, "comment": str(error)}
     return _well(name, f"{name} reads its configuration again")

@@ -5,8 +5,10 @@ Scope: once per cluster, on the node whose duty it is (``mounted`` and ``release
 not ours is refused.
 """
 
+from hadb_core.ops import growth, volume
 from hadb_core.outcome import carry_out, converge
 from hadb_core.storage import storage_grow, storage_plan, storage_retire, storage_volume
+from hadb_minion import host
 
 __virtualname__ = "halvm"
 
@@ -21,7 +23,7 @@ def _converge(name, plan, done, effects="halvm_write"):
 
 
 def _luns(luns):
-    return __salt__["halvm.luns"]([lun["wwid"] for lun in luns])
+    return volume.luns(host(globals()), [lun["wwid"] for lun in luns])
 
 
 def partitioned(name, vg, luns, multipath=True):
@@ -47,7 +49,7 @@ def partitioned(name, vg, luns, multipath=True):
             - luns: [{wwid: 36001405aabbccdd00000000000000001, min_size: 1099511627776}]
     """
     return _converge(
-        name, lambda: storage_plan.plan_partitions(_luns(luns), __salt__["halvm.report"](), luns, vg, multipath),
+        name, lambda: storage_plan.plan_partitions(_luns(luns), volume.report(host(globals())), luns, vg, multipath),
         "Every shared LUN has its partition")
 
 
@@ -82,7 +84,7 @@ def sizes_known(name, luns):
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
     return _converge(
-        name, lambda: storage_grow.plan_sizes(__salt__["halvm_grow.sizes"]([one["wwid"] for one in luns])),
+        name, lambda: storage_grow.plan_sizes(growth.sizes(host(globals()), [one["wwid"] for one in luns])),
         "This node knows how large every shared LUN is", effects="halvm_grow")
 
 
@@ -101,7 +103,7 @@ def pv_present(name, vg, luns, multipath=True):
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
     return _converge(
-        name, lambda: storage_plan.plan_pvs(_luns(luns), __salt__["halvm.report"](), luns, vg, multipath),
+        name, lambda: storage_plan.plan_pvs(_luns(luns), volume.report(host(globals())), luns, vg, multipath),
         "Every shared LUN is a physical volume")
 
 
@@ -121,7 +123,7 @@ def vg_present(name, luns, multipath=True):
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
     return _converge(
-        name, lambda: storage_plan.plan_vg(_luns(luns), __salt__["halvm.report"](), luns, name, multipath),
+        name, lambda: storage_plan.plan_vg(_luns(luns), volume.report(host(globals())), luns, name, multipath),
         f"Volume group {name} is present")
 
 
@@ -143,7 +145,7 @@ def lv_present(name, vg, size):
             - vg: db-vg
             - size: 100%FREE
     """
-    return _converge(name, lambda: storage_plan.plan_lv(__salt__["halvm.report"](), vg, name, size),
+    return _converge(name, lambda: storage_plan.plan_lv(volume.report(host(globals())), vg, name, size),
                      f"Logical volume {vg}/{name} is present")
 
 
@@ -163,7 +165,7 @@ def formatted(name, vg, fstype):
             - vg: db-vg
             - fstype: ext4
     """
-    return _converge(name, lambda: storage_volume.plan_format(__salt__["halvm.volume"](vg, name), fstype),
+    return _converge(name, lambda: storage_volume.plan_format(volume.volume(host(globals()), vg, name), fstype),
                      f"{vg}/{name} holds {fstype}")
 
 
@@ -183,7 +185,7 @@ def retired(name, luns):
             - luns: [{wwid: 36001405aabbccdd00000000000000001, retire: True}, {wwid: 36001405aabbccdd00000000000000002}]
     """
     return _converge(
-        name, lambda: storage_retire.plan_retire(_luns(luns), __salt__["halvm.report"](), luns, name),
+        name, lambda: storage_retire.plan_retire(_luns(luns), volume.report(host(globals())), luns, name),
         f"{name} is on the LUNs that stay", effects="halvm_grow")
 
 
@@ -219,9 +221,9 @@ def grown(name, vg, luns, size, fstype, mount_point):
     return _converge(
         name,
         lambda: storage_grow.plan_grow(
-            _luns(luns), __salt__["halvm.report"](), luns, __salt__["halvm.volume"](vg, name), size, fstype=fstype,
-            fs_size=__salt__["halvm_grow.filesystem_size"](vg, name, fstype), mount_point=mount_point,
-            sizes=__salt__["halvm_grow.sizes"]([one["wwid"] for one in luns])),
+            _luns(luns), volume.report(host(globals())), luns, volume.volume(host(globals()), vg, name), size, fstype=fstype,
+            fs_size=growth.filesystem_size(host(globals()), vg, name, fstype), mount_point=mount_point,
+            sizes=growth.sizes(host(globals()), [one["wwid"] for one in luns])),
         f"{vg}/{name} and its filesystem have the size that is wanted", effects="halvm_grow")
 
 
@@ -252,7 +254,7 @@ def mounted(name, vg, lv, fstype, options="", managed_by_cluster=None):
     return _converge(
         name,
         lambda: storage_volume.plan_mount(
-            __salt__["halvm.volume"](vg, lv), name, fstype, options, occupant=__salt__["halvm.occupant"](name),
+            volume.volume(host(globals()), vg, lv), name, fstype, options, occupant=volume.occupant(host(globals()), name),
             managed=_managed(managed_by_cluster, vg, name)),
         f"{vg}/{lv} is in place at {name}")
 
@@ -283,12 +285,12 @@ def released(name, vg, lv, managed_by_cluster=None, expect_mounted=False):
     return _converge(
         name,
         lambda: storage_volume.plan_release(
-            __salt__["halvm.volume"](vg, lv), name, managed=_managed(managed_by_cluster, vg, name),
+            volume.volume(host(globals()), vg, lv), name, managed=_managed(managed_by_cluster, vg, name),
             expect_mounted=expect_mounted and __opts__["test"]),
         f"{vg}/{lv} is left to Pacemaker")
 
 
 def _managed(managed_by_cluster, vg, mount_point):
     if managed_by_cluster is None:
-        return __salt__["halvm.managed_by_cluster"](vg, mount_point)
+        return volume.managed_by_cluster(host(globals()), vg, mount_point)
     return managed_by_cluster

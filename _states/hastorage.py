@@ -9,6 +9,7 @@ import socket
 import salt.utils.path
 
 from hadb_core import MANAGED, resources
+from hadb_core.ops import storage_setup, units, volume
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan, Step
 from hadb_core.storage import (
@@ -20,6 +21,7 @@ from hadb_core.storage import (
     reservation,
     storage_volume,
 )
+from hadb_minion import host
 
 __virtualname__ = "hastorage"
 
@@ -67,11 +69,11 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         steps, remarks = _multipath_conf_steps(multipath_config.render(shared, settings, key), shared)
         # On a blank node the package starts and enables it.
         if salt.utils.path.which("multipathd") and not (
-            __salt__["hadb_unit.well"]("multipathd", running=True)
+            units.well(host(globals()), "multipathd", running=True)
             or (__salt__["service.status"]("multipathd") and __salt__["service.enabled"]("multipathd"))
         ):
             steps.append(Step("start_multipathd", "service multipathd", "stopped or disabled", "running and enabled"))
-        seen = __salt__["halvm.paths"](shared)
+        seen = volume.paths(host(globals()), shared)
         # A map that has another name is renamed only when multipathd reads its files.
         steps += [
             Step("make_map", f"LUN {lun['wwid']} multipath map", lun["multipath"], f"/dev/mapper/{lun['wwid']}",
@@ -89,27 +91,27 @@ def multipath_configured(name, luns, settings, cluster_name=""):
 
 def _check_left_out(wwids: list[str]) -> None:
     """Refuse to take the map from a LUN that this host uses."""
-    nodes = __salt__["halvm.nodes"]()
+    nodes = volume.nodes(host(globals()))
     others = multipath_config.others(nodes, wwids)
     if others:
         # Not by their WWIDs, which fails for one that cannot be read.
-        found = [lun for lun in __salt__["halvm.luns"]() if lun["wwid"] in others]
+        found = [lun for lun in volume.luns(host(globals())) if lun["wwid"] in others]
         multipath_config.check_left_out(multipath_config.left_out(nodes, wwids, found), found)
 
 
 def _multipath_conf_steps(content: str, shared: list[str]) -> tuple[list[Step], list[str]]:
     """Return the steps for multipath.conf, and remarks."""
-    present = __salt__["hastorage.text"](_MULTIPATH_CONF) or ""
+    present = storage_setup.text(host(globals()), _MULTIPATH_CONF) or ""
     carried = multipath_carried.carried(present, shared)
     try:
         # Also when nothing changes: files of the site that overrule this one can come at any time.
-        __salt__["hastorage.check_multipath_conf"](_MULTIPATH_CONF, content, carried)
+        storage_setup.check_multipath_conf(host(globals()), _MULTIPATH_CONF, content, carried)
     except multipath_site.Overruled as overruled:
         if not (present.startswith(MANAGED) and _is_built()):
             raise
         # With a new file, multipathd would put those of the site in force too.
         return [], [f"{_MULTIPATH_CONF} is left as it is: {overruled}"]
-    is_copied = __salt__["hastorage.text"](_MULTIPATH_HOOK) is not None or salt.utils.path.which("dracut")
+    is_copied = storage_setup.text(host(globals()), _MULTIPATH_HOOK) is not None or salt.utils.path.which("dracut")
     steps = _file_steps(_MULTIPATH_CONF, content, "write_multipath_conf", initramfs=is_copied)
     if not carried:
         return steps, []
@@ -118,14 +120,14 @@ def _multipath_conf_steps(content: str, shared: list[str]) -> tuple[list[Step], 
 
 
 def _is_built() -> bool:
-    return f'"{resources.VOLUME}"' in (__salt__["hastorage.text"](resources.CIB_FILE) or "")
+    return f'"{resources.VOLUME}"' in (storage_setup.text(host(globals()), resources.CIB_FILE) or "")
 
 
 def _key(cluster_name, wwids):
     """Return this node's reservation key as multipathd has to register it on a path that comes back."""
-    keeps = __salt__["hastorage.keeps_registrations"](wwids)
+    keeps = storage_setup.keeps_registrations(host(globals()), wwids)
     if keeps is None:  # what cannot be asked stays as it is
-        keeps = ":aptpl" in (__salt__["hastorage.text"](_MULTIPATH_CONF) or "")
+        keeps = ":aptpl" in (storage_setup.text(host(globals()), _MULTIPATH_CONF) or "")
     # The last registration decides for the whole LUN: without the word it would end with the array's next power loss.
     return reservation.key(cluster_name, socket.gethostname()) + (":aptpl" if keeps else "")
 
@@ -157,9 +159,9 @@ def lvm_configured(name, vg, luns, multipath=True, auto_activation_volume_list=(
     """
 
     def plan():
-        in_use = {other: lvs for other, lvs in __salt__["halvm.vgs_in_use"]().items() if other != vg}
+        in_use = {other: lvs for other, lvs in volume.vgs_in_use(host(globals())).items() if other != vg}
         lvm_config.check_lists(volume_list, auto_activation_volume_list, in_use, vg)
-        site, wwids = __salt__["hastorage.lvm_site"](), [lun["wwid"] for lun in luns] if multipath else []
+        site, wwids = storage_setup.lvm_site(host(globals())), [lun["wwid"] for lun in luns] if multipath else []
         # Devices files came with --setautoactivation.
         if not site["devices_file"] and not _is_built():
             raise lvm_site.too_old()
@@ -186,19 +188,19 @@ def mount_point_present(name):
         /dbmnt:
           hastorage.mount_point_present: []
     """
-    return _converge(name, lambda: storage_volume.plan_mount_point(name, __salt__["hastorage.directory"](name)),
+    return _converge(name, lambda: storage_volume.plan_mount_point(name, storage_setup.directory(host(globals()), name)),
                      f"{name} can take the volume")
 
 
 def _file_steps(path, content, do, *, initramfs):
     """Return the steps for a file that hadb owns and, where it is copied there, for the initramfs."""
-    have = __salt__["hastorage.text"](path)
+    have = storage_setup.text(host(globals()), path)
     steps = []
     if have != content:
         # The distribution's own text says nothing; on a blank node it is not there yet.
         ours = have if (have or "").startswith(MANAGED) else "not managed by hadb"
         steps.append(Step(do, path, ours, content, {"path": path, "content": content}))
-    images = __salt__["hastorage.outdated_initramfs"](path, changing=bool(steps)) if initramfs else []
+    images = storage_setup.outdated_initramfs(host(globals()), path, changing=bool(steps)) if initramfs else []
     if images:
         steps.append(Step("update_initramfs", "initramfs", f"older than {path}", f"holds {path}", {"images": images}))
     return steps

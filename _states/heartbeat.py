@@ -3,8 +3,10 @@
 from typing import Any
 
 from hadb_core.heartbeat import heartbeat_plan, heartbeat_wanted
+from hadb_core.ops import heartbeat
 from hadb_core.outcome import carry_out, converge
 from hadb_core.plan import Plan
+from hadb_minion import host
 
 __virtualname__ = "heartbeat"
 
@@ -39,7 +41,7 @@ def configured(name: str, node: str, nodes: dict[str, list[str]], settings: dict
 
     def plan() -> Plan:
         wanted = heartbeat_wanted.wanted(node, nodes, settings)
-        return heartbeat_plan.plan(__salt__["heartbeat.facts"](), wanted)
+        return heartbeat_plan.plan(heartbeat.facts(host(globals())), wanted)
 
     return converge(
         name,

@@ -1,12 +1,15 @@
 """Ensure that the fence agent of this node can log in to every BMC."""
 
 import contextlib
+import functools
 from typing import Any
 
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.fencing import ipmi_passwords
 from hadb_core.fencing.ipmi_refusal import PASSWORD
+from hadb_core.ops import bmc, bmc_passwords
 from hadb_core.outcome import carry_out, converge
+from hadb_minion import host
 
 __virtualname__ = "ipmitool"
 
@@ -49,7 +52,7 @@ def passwords_present(name: str, bmcs: dict[str, str]) -> dict[str, Any]:
 
 def _found(directory: str, bmcs: dict[str, str]) -> dict[str, str | None]:
     """Return how the files compare with the pillar, and with the BMC where a file would be replaced."""
-    found = __salt__["ipmitool.passwords"](bmcs, directory)
+    found = bmc_passwords.passwords(host(globals()), bmcs, directory)
     return {
         address: ipmi_passwords.BETTER
         if what == ipmi_passwords.OTHER and _is_better(address, bmcs, directory)
@@ -62,7 +65,7 @@ def _is_better(address: str, bmcs: dict[str, str], directory: str) -> bool:
     # The secrets of other fence devices are beside those of the BMCs, and simply written.
     if not bmcs.get(address, "").endswith(":bmc:password"):
         return False
-    login = __salt__["ipmitool.login"]
+    login = functools.partial(bmc.login, host(globals()))
     with contextlib.suppress(CommandFailed):  # ipmitool is not installed
         return bool(login(address, "file", directory)["power"]) and login(address)["cause"] == PASSWORD
     return False

@@ -1,13 +1,16 @@
 """Ensure that the nodes recognise their Redfish BMCs."""
 
+import functools
 import socket
 from typing import Any
 
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.fencing import bmc_keys
+from hadb_core.ops import bmc as bmc_ops
 from hadb_core.orch import remote
 from hadb_core.outcome import converge
 from hadb_core.plan import Plan
+from hadb_minion import host
 
 __virtualname__ = "ipmitool"
 
@@ -34,7 +37,7 @@ def recognised(name: str) -> dict[str, Any]:
 
     def plan() -> Plan:
         bmcs = {
-            node: one["bmc"] for node, one in __salt__["hadb.document"]()["nodes"].items() if "bmc" in one
+            node: one["bmc"] for node, one in host(globals()).document()["nodes"].items() if "bmc" in one
         }
         wanted = {
             node: bmc_keys.Known(bmc["address"], known_bmcs.authority(node, bmc))
@@ -58,7 +61,7 @@ def _admit(node: str, address: str, trust: str) -> None:
     # Where the pillar gives up a CA, that CA vouches for the key which takes its place.
     former = known_bmcs.read().get(node)
     trust = trust or redfish.key(node, address, former.trust if former else "")
-    known_bmcs.admit(__salt__["ipmitool.access"], node, address, trust)
+    known_bmcs.admit(functools.partial(bmc_ops.access, host(globals())), node, address, trust)
 
 
 def keys_shared(name: str, nodes: dict[str, str]) -> dict[str, Any]:
@@ -80,7 +83,7 @@ def keys_shared(name: str, nodes: dict[str, str]) -> dict[str, Any]:
 
     def plan() -> Plan:
         with_ca = {
-            node for node, one in __salt__["hadb.document"]()["nodes"].items() if "ca" in one.get("bmc", {})
+            node for node, one in host(globals()).document()["nodes"].items() if "ca" in one.get("bmc", {})
         }
         return bmc_keys.plan_sharing(remote.answers(__salt__, nodes, "ipmitool.known_keys"), with_ca)
 

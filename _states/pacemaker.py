@@ -4,10 +4,12 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.errors import HadbError, Invalid, Refused
+from hadb_core.ops import cib, cib_adoption, moves
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
+from hadb_minion import host
 
 __virtualname__ = "pacemaker"
 
@@ -38,7 +40,7 @@ def configured(name, document):
     allow_restart = document["pacemaker"]["allow_restart"]
 
     def plan():
-        answer = __salt__["pacemaker.plan"](document, allow_restart)
+        answer = cib.plan(host(globals()), document, allow_restart)
         refused = answer["refused"] or ("" if __opts__["test"] else answer["not_ready"])
         if refused:
             raise Refused(refused)
@@ -55,7 +57,7 @@ def configured(name, document):
     return converge(
         name,
         plan=plan,
-        apply=lambda _: __salt__["pacemaker.apply"](document, allow_restart),
+        apply=lambda _: cib.apply(host(globals()), document, allow_restart),
         test=__opts__["test"],
         done="The cluster is configured",
     )
@@ -134,14 +136,14 @@ def adoption_begun(name, document):
     return converge(
         name,
         plan=plan,
-        apply=lambda _: __salt__["pacemaker.begin_adoption"](document),
+        apply=lambda _: cib_adoption.begin_adoption(host(globals()), document),
         test=__opts__["test"],
         done="Nothing of the cluster has to wait",
     )
 
 
 def _adoption(document):
-    answer = __salt__["pacemaker.adoption"](document)
+    answer = cib_adoption.adoption(host(globals()), document)
     if answer["refused"]:
         raise Refused(answer["refused"])
     return answer
@@ -173,7 +175,7 @@ def adopted(name, document):
     return converge(
         name,
         plan=plan,
-        apply=lambda _: __salt__["pacemaker.adopt"](document),
+        apply=lambda _: cib_adoption.adopt(host(globals()), document),
         test=__opts__["test"],
         done="The cluster's configuration is hadb's",
     )
@@ -197,7 +199,7 @@ def settled(name, timeout=120, expected=None):
     test = __opts__["test"]
     ret = {"name": name, "result": True, "changes": {}, "comment": "The cluster is settled"}
     try:
-        answer = __salt__["pacemaker.settled"](0 if test else timeout, expected)
+        answer = moves.settled(host(globals()), 0 if test else timeout, expected)
     except HadbError as error:
         return {**ret, "result": False, "comment": str(error)}
     if not answer["settled"]:
@@ -228,7 +230,7 @@ def node_online(name, node=None):
     node = node or name
 
     def plan():
-        state = __salt__["pacemaker.status"]()
+        state = cib.status(host(globals()))
         if not state["running"]:
             raise HadbError(f"cannot tell whether {node} is online: {state['reason']}")
         known = state["nodes"].get(node)
@@ -266,7 +268,7 @@ def maintenance(name, enabled=True):
     def plan():
         if not isinstance(enabled, bool):
             raise Invalid([f"maintenance takes true or false, not {enabled!r}"])
-        state = __salt__["pacemaker.status"]()
+        state = cib.status(host(globals()))
         if not state["running"]:
             raise HadbError(f"cannot tell whether the cluster is in maintenance mode: {state['reason']}")
         now = state["cluster"]["maintenance"]

@@ -2,10 +2,12 @@
 
 from typing import Any
 
+from hadb_core.ops import sbd as sbd_ops
 from hadb_core.orch import remote
 from hadb_core.outcome import converge
 from hadb_core.plan import Plan
 from hadb_core.storage import sbd, sbd_plan
+from hadb_minion import host
 
 __virtualname__ = "sbd"
 
@@ -27,16 +29,16 @@ def watching(name: str) -> dict[str, Any]:
     """
 
     def plan() -> Plan:
-        document = __salt__["hadb.document"]()
+        document = host(globals()).document()
         wanted = sbd.wanted(document)
-        if wanted is None or not __salt__["sbd.relied_on"]():
+        if wanted is None or not sbd_ops.relied_on(host(globals())):
             return Plan(remarks=("The CIB does not fence by SBD",))
-        return sbd_plan.of_node(wanted, __salt__["sbd.status"](document))
+        return sbd_plan.of_node(wanted, sbd_ops.status(host(globals()), document))
 
     return converge(
         name,
         plan=plan,
-        apply=lambda _: __salt__["sbd.arm"](__salt__["hadb.document"]()),
+        apply=lambda _: sbd_ops.arm(host(globals()), host(globals()).document()),
         test=__opts__["test"],
         done="sbd is as the cluster needs it",
     )
@@ -61,7 +63,7 @@ def agreed(name: str, nodes: dict[str, str]) -> dict[str, Any]:
     """
 
     def plan() -> Plan:
-        document = __salt__["hadb.document"]()
+        document = host(globals()).document()
         return sbd_plan.of_pair(
             sbd.wanted(document), remote.answers(__salt__, nodes, "sbd.status", [document])
         )
@@ -82,6 +84,6 @@ def agreed(name: str, nodes: dict[str, str]) -> dict[str, Any]:
                 )
             else:
                 named = {key: value for key, value in step.args.items() if key != "node"}
-                remote.answers(__salt__, node, f"sbd.{step.do}", [__salt__["hadb.document"]()], **named)
+                remote.answers(__salt__, node, f"sbd.{step.do}", [host(globals()).document()], **named)
 
     return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="SBD is as the pillar says")

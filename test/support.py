@@ -9,7 +9,13 @@ from pathlib import Path
 from types import ModuleType, SimpleNamespace
 from typing import Any
 
+from hadb_core.host import Host
+
 ROOT = Path(__file__).resolve().parent.parent
+
+
+def _no_program(argv: list[str], **_how: Any) -> Any:
+    raise AssertionError(f"this test has given no Host that could run {argv}")
 
 
 def load(
@@ -19,11 +25,14 @@ def load(
     opts: dict[str, Any] | None = None,
     pillar: dict[str, Any] | None = None,
     grains: dict[str, Any] | None = None,
+    host: Any = None,
 ) -> ModuleType:
     """Return the module at ``path`` (relative to the checkout) with its dunders set.
 
     salt, opts, pillar, grains
         Become ``__salt__``, ``__opts__`` (``test`` is False unless given), ``__pillar__``, ``__grains__``.
+    host
+        The ``Host`` that its functions hand to the operations. Without it no program can be run.
     """
     spec = importlib.util.spec_from_file_location(Path(path).stem + "_under_test", ROOT / path)
     assert spec and spec.loader
@@ -36,6 +45,8 @@ def load(
         __context__={},
     )
     spec.loader.exec_module(module)
+    if hasattr(module, "host"):
+        module.host = lambda _dunders: host or Host(run_all=_no_program)
     return module
 
 

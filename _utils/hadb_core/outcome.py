@@ -3,10 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from types import ModuleType
+from typing import Any, TypedDict
 
 from hadb_core.errors import HadbError
+from hadb_core.host import Host
 from hadb_core.plan import Plan
+
+
+class StateResult(TypedDict):
+    """What Salt wants of a state. ``result`` is None where a test run predicts a change."""
+
+    name: str
+    result: bool | None
+    changes: dict[str, Any]
+    comment: str
 
 
 def converge(
@@ -16,7 +27,7 @@ def converge(
     apply: Callable[[Plan], None],
     test: bool,
     done: str,
-) -> dict[str, Any]:
+) -> StateResult:
     """Bring something into the wanted state and return Salt's state result.
 
     name
@@ -35,10 +46,10 @@ def converge(
 
     .. code-block:: python
 
-        return converge(name, plan=lambda: plan_vg(__salt__["halvm.report"](), wanted),
-                        apply=__salt__["halvm.apply"], test=__opts__["test"], done="...")
+        return converge(name, plan=lambda: plan_vg(volume.report(here), wanted),
+                        apply=partial(carry_out, here, volume_write), test=__opts__["test"], done="...")
     """
-    ret: dict[str, Any] = {"name": name, "result": True, "changes": {}, "comment": done}
+    ret: StateResult = {"name": name, "result": True, "changes": {}, "comment": done}
     try:
         first = plan()
         if not first:
@@ -72,11 +83,7 @@ def _failure(error: HadbError, tried: dict[str, Any]) -> str:
     return f"{error}" + (f"\nIt happened while changing: {', '.join(tried)}" if tried else "")
 
 
-def carry_out(functions: Any, module: str, plan: Plan) -> None:
-    """Carry a plan out: what its steps ``do`` are functions of the execution module ``module``.
-
-    functions
-        ``__salt__`` of the calling state module.
-    """
+def carry_out(host: Host, operations: ModuleType, plan: Plan) -> None:
+    """Carry a plan out: what its steps ``do`` are functions of ``operations``, a module of :mod:`hadb_core.ops`."""
     for do, args in plan.calls():
-        functions[f"{module}.{do}"](**args)
+        getattr(operations, do)(host, **args)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -19,6 +20,7 @@ from hadb_core.errors import CommandFailed, NotStarted, Unreadable
 RunAll = Callable[..., Mapping[str, Any]]
 
 LOCALE = {"LC_ALL": "C", "LANG": "C"}
+_SYSTEM_FOLDERS = ("/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin")
 # Every exit code but that of a timeout, which tells nothing.
 ANY_ANSWER = frozenset(range(256)) - {124}
 
@@ -91,18 +93,15 @@ def run(
     return result
 
 
-def runner(functions: Callable[[], Mapping[str, RunAll]]) -> Callable[..., Result]:
-    """Return :func:`run` for an execution module. It takes the command as one list, or word by word.
+def find(program: str) -> str | None:
+    """Return the path of a program, None where it is not installed."""
+    return shutil.which(program, path=_search_path())
 
-    functions
-        Returns the module's ``__salt__``, which Salt sets after the file was read.
-    """
 
-    def call(*words: Any, **how: Any) -> Result:
-        argv = words if isinstance(words[0], str) else words[0]
-        return run(functions()["cmd.run_all"], argv, **how)
-
-    return call
+def _search_path() -> str:
+    """Return ``PATH`` with the system's folders, which that of a minion or a cron job may lack."""
+    own = os.environ.get("PATH", "").split(os.pathsep)
+    return os.pathsep.join(dict.fromkeys(filter(None, (*own, *_SYSTEM_FOLDERS))))
 
 
 @contextlib.contextmanager
@@ -122,7 +121,7 @@ def directly(argv: list[str], **how: Any) -> dict[str, Any]:
         done = subprocess.run(
             argv,
             input=how["stdin"] or "",
-            env={**os.environ, **how["env"]},
+            env={**os.environ, "PATH": _search_path(), **how["env"]},
             timeout=how["timeout"],
             capture_output=True,
             encoding="utf-8",

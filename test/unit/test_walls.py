@@ -24,10 +24,12 @@ DOORS = {
     "pillar": {"pacemaker", "storage", "database", "corosync", "fencing"},
     "orch": {"pillar", "pacemaker", "storage", "database"},
 }
+# The operations may use every room, and no room may use them.
+DOORS["ops"] = set(DOORS)
 # The folders of backup/. Each imports only those after it, and none the services that lie above them.
 BACKUP_LAYERS = ["remote", "restore", "save", "tables", "servers", "routes", "store"]
 
-ACTING = {"effects", "checks", "backup", "status", "monitor", "port"}
+ACTING = {"effects", "checks", "backup", "status", "monitor", "port", "ops"}
 # What reaches the world: modules, and methods wherever they come from.
 WORLD = ("hadb_core.files", "hadb_core.untrusted", "hadb_core.process.run", "hadb_core.process.directly", "salt",
          "subprocess", "socket", "shutil", "fcntl", "urllib.request", "threading")

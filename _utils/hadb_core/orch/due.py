@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from hadb_core.orch import first_look, preflight, proofs
+from hadb_core.orch import preflight, prerequisites, proofs
 
 _PREFLIGHT = ("system", "luns", "configuration", "bmc", "cipher_zero")
 _BUILT = ("volume", "membership", "cluster", "fencing", "reservations", "sbd", "placement")
@@ -28,7 +28,7 @@ def older(versions: Mapping[str, Mapping[str, Any]]) -> str:
         (
             f"{node} has different modules than the master"
             for node, version in versions.items()
-            if version["outdated"] or first_look.stale(node, version)
+            if version["outdated"] or prerequisites.stale(node, version)
         ),
         "",
     )
@@ -40,7 +40,7 @@ def lacking(document: Mapping[str, Any], facts: Mapping[str, Any]) -> str:
     document, facts
         As in :func:`hadb_core.orch.preflight.check`; the facts hold :data:`TOPICS`, and ``clients`` where the database runs.
     """
-    if behind := [node for node, known in facts.items() if first_look.has_other_pillar(known, document)]:
+    if behind := [node for node, known in facts.items() if prerequisites.has_other_pillar(known, document)]:
         return f"{behind[0]} has an older pillar than the master"
     unproven = (finding for proof in _PROOFS for finding in proofs.prove(proof, document, facts))
     return next((str(finding) for finding in (*unproven, *preflight.check(document, facts))), "")

@@ -3,6 +3,8 @@
 The passwords come from the pillar; no function takes or returns one.
 """
 
+from __future__ import annotations
+
 import contextlib
 import os
 from pathlib import Path
@@ -10,19 +12,18 @@ from pathlib import Path
 from hadb_core import files
 from hadb_core.errors import Invalid
 from hadb_core.fencing import ipmi_passwords
+from hadb_core.host import Host, remote
 from hadb_core.pillar import document
 
-__virtualname__ = "ipmitool"
 # The name before these functions belonged to `ipmitool`.
 __virtual_aliases__ = ("bmcpasswords",)
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-def passwords(wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY) -> dict[str, str | None]:
-    """Internal. Return how the password files compare with the pillar; never a password.
+@remote("ipmitool.passwords")
+def passwords(
+    host: Host, wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY
+) -> dict[str, str | None]:
+    """Return how the password files compare with the pillar; never a password.
 
     wanted
         Address -> the pillar key of its password.
@@ -31,12 +32,6 @@ def passwords(wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY)
 
     Address -> ``the pillar's password``, ``the pillar's new_password``, ``another password``, ``readable by others``
     or ``None``; the directory itself under ``"."``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 ipmitool.passwords '{10.20.0.101: "hadb:nodes:db1:bmc:password"}'
     """
     folder = Path(directory)
     if not folder.is_dir():
@@ -44,29 +39,25 @@ def passwords(wanted: dict[str, str], directory: str = ipmi_passwords.DIRECTORY)
     private = _is_private(folder, ipmi_passwords.DIRECTORY_MODE)
     found: dict[str, str | None] = {".": ipmi_passwords.EQUAL if private else ipmi_passwords.EXPOSED}
     for address in {*wanted, *(file.name for file in folder.iterdir())}:
-        found[address] = _compare(folder / address, wanted.get(address))
+        found[address] = _compare(host, folder / address, wanted.get(address))
     return found
 
 
-def make_directory(directory: str = ipmi_passwords.DIRECTORY) -> None:
-    """Internal. Make the directory of the password files, for root only.
+def make_directory(host: Host, directory: str = ipmi_passwords.DIRECTORY) -> None:
+    """Make the directory of the password files, for root only.
 
     directory
         Its path.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 ipmitool.make_directory /etc/hadb/bmc
     """
     Path(directory).mkdir(mode=ipmi_passwords.DIRECTORY_MODE, parents=True, exist_ok=True)
     Path(directory).chmod(ipmi_passwords.DIRECTORY_MODE)
     os.chown(directory, 0, 0)
 
 
-def write_password(address: str, pillar_key: str, directory: str = ipmi_passwords.DIRECTORY) -> None:
-    """Internal. Write a BMC's password from the pillar into its file, for root only.
+def write_password(
+    host: Host, address: str, pillar_key: str, directory: str = ipmi_passwords.DIRECTORY
+) -> None:
+    """Write a BMC's password from the pillar into its file, for root only.
 
     address
         The BMC's address, also the file's name.
@@ -74,33 +65,21 @@ def write_password(address: str, pillar_key: str, directory: str = ipmi_password
         Where the pillar has the password: ``hadb:nodes:db1:bmc:password``.
     directory
         Where the files are.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 ipmitool.write_password 10.20.0.101 hadb:nodes:db1:bmc:password
     """
-    text = f"{document.secret(__pillar__, pillar_key)}\n"
+    text = f"{document.secret(host.pillar, pillar_key)}\n"
     files.replace(Path(directory, address), text, mode=ipmi_passwords.FILE_MODE)
 
 
-def remove_password(address: str, directory: str = ipmi_passwords.DIRECTORY) -> None:
-    """Internal. Remove the password file of a BMC that is not in the pillar any more.
+def remove_password(host: Host, address: str, directory: str = ipmi_passwords.DIRECTORY) -> None:
+    """Remove the password file of a BMC that is not in the pillar any more.
 
     address, directory
         As in :func:`write_password`.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 ipmitool.remove_password 10.20.0.109
     """
     Path(directory, address).unlink(missing_ok=True)
 
 
-def _compare(file: Path, pillar_key: str | None) -> str | None:
+def _compare(host: Host, file: Path, pillar_key: str | None) -> str | None:
     try:
         content = file.read_text(encoding="utf-8")
         private = _is_private(file, ipmi_passwords.FILE_MODE)
@@ -108,10 +87,10 @@ def _compare(file: Path, pillar_key: str | None) -> str | None:
         return ipmi_passwords.ABSENT
     if pillar_key is None:
         return ipmi_passwords.OTHER
-    if content == f"{document.secret(__pillar__, pillar_key)}\n":
+    if content == f"{document.secret(host.pillar, pillar_key)}\n":
         return ipmi_passwords.EQUAL if private else ipmi_passwords.EXPOSED
     with contextlib.suppress(Invalid):  # no change of the password is under way
-        if content == f"{document.secret(__pillar__, ipmi_passwords.new_key(pillar_key))}\n":
+        if content == f"{document.secret(host.pillar, ipmi_passwords.new_key(pillar_key))}\n":
             return ipmi_passwords.NEXT if private else ipmi_passwords.NEXT_EXPOSED
     return ipmi_passwords.OTHER
 

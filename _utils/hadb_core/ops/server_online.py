@@ -1,28 +1,26 @@
 """What a running server takes without a restart: settings, the upgrade of its system tables, and a drain before its stop."""
 
+from __future__ import annotations
+
 from typing import Any
 
-from hadb_core import arguments, secret_values
+from hadb_core import secret_values
 from hadb_core.database import db_pending
 from hadb_core.effects import db_client, db_drain
 from hadb_core.errors import CommandFailed, NotProven, Refused
+from hadb_core.host import Host, remote
+from hadb_core.ops import server
 from hadb_core.process import run
-
-__virtualname__ = "dbinstance"
 
 CONFIG = "/etc/hadb/my.cnf"
 SOCKET = "/run/mysqld/mysqld.sock"
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-@arguments.checked
+@remote("dbinstance.settle")
 def settle(
-    config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb", test: bool = False
+    host: Host, config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb", test: bool = False
 ) -> dict[str, Any]:
-    """Internal. Apply those settings of the option file that need no restart of the server.
+    """Apply those settings of the option file that need no restart of the server.
 
     config, socket, flavour
         As for ``pending``.
@@ -32,25 +30,19 @@ def settle(
     Returns ``{"done": {name: {"file", "in_force"}}, "left": {name: {"file", "in_force"}}}``: what is left waits for the
     server's next start. ``adjusted`` has those that the server has cut or rounded: no start changes that.
     Raises an error where no server runs.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.settle
     """
-    waiting = __salt__["dbinstance.pending"](config, socket, flavour)
+    waiting = server.pending(host, config, socket, flavour)
     if "error" in waiting:
         raise Refused(waiting["error"], "`salt-run hadb.pending` finds the node")
     if test:
         return {"would": waiting}
-    taken = [name for name, value in waiting.items() if _taken(name, value["file"], socket)]
+    taken = [name for name, value in waiting.items() if _taken(host, name, value["file"], socket)]
     gone = {name for name in taken if waiting[name]["file"] == db_pending.REMOVED}
     db_client.note_online(socket, sorted({*db_client.set_online(socket), *taken} - gone))
-    after = __salt__["dbinstance.pending"](config, socket, flavour)
+    after = server.pending(host, config, socket, flavour)
     # A variable may have two names: what went back to its default under one may be in the file under the other.
     if gone and after.keys() - waiting.keys():
-        settle(config, socket, flavour)
+        settle(host, config, socket, flavour)
     return {
         "done": {name: waiting[name] for name in taken if name not in after},
         "left": {name: value for name, value in waiting.items() if name not in taken},
@@ -58,36 +50,30 @@ def settle(
     }
 
 
-@arguments.checked
-def upgrade(socket: str = SOCKET, test: bool = False) -> bool:
+@remote("dbinstance.upgrade")
+def upgrade(host: Host, socket: str = SOCKET, test: bool = False) -> bool:
     """Finish a major upgrade of MariaDB with ``mariadb-upgrade``, and return whether that was due.
 
     socket
         The server's local socket. MySQL upgrades its tables by itself.
     test
         Dry run: only return whether it is due.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.upgrade
     """
-    before = __salt__["dbinstance.health"](socket)
+    before = server.health(host, socket)
     if not before["ok"]:
         raise Refused(f"no server answers on this node: {before['error']}", "`salt-run hadb.status` finds it")
     if before["upgrade_due"] and not test:
         tool = ["mariadb-upgrade", "--no-defaults", "--user=root", f"--socket={socket}"]
-        said = run(__salt__["cmd.run_all"], tool, timeout=None).out
-        if __salt__["dbinstance.health"](socket).get("upgrade_due", True):
+        said = run(host.run_all, tool, timeout=None).out
+        if server.health(host, socket).get("upgrade_due", True):
             raise NotProven(
                 "mariadb-upgrade has run", said[-500:], "run `mariadb-upgrade --force` on this node"
             )
     return bool(before["upgrade_due"])
 
 
-@arguments.checked
-def drain(socket: str = SOCKET, test: bool = False) -> None:
+@remote("dbinstance.drain")
+def drain(host: Host, socket: str = SOCKET, test: bool = False) -> None:
     """Prepare the server for a short stop: refuse while a long transaction runs, and flush its dirty pages.
 
     socket
@@ -96,14 +82,8 @@ def drain(socket: str = SOCKET, test: bool = False) -> None:
         Dry run: only refuse.
 
     Clients work on meanwhile. ``salt-run hadb.switchover`` calls it.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbinstance.drain test=True
     """
-    run_all = __salt__["cmd.run_all"]
+    run_all = host.run_all
     try:
         sessions = db_drain.long_running(run_all, socket)
     except (CommandFailed, Refused):
@@ -114,12 +94,12 @@ def drain(socket: str = SOCKET, test: bool = False) -> None:
         db_drain.flush(run_all, socket)
 
 
-def _taken(name: str, value: str, socket: str) -> bool:
+def _taken(host: Host, name: str, value: str, socket: str) -> bool:
     # In a statement a secret would reach the server's logs, so it waits for the next start.
     if value == secret_values.HIDDEN:
         return False
     try:
-        db_client.execute(__salt__["cmd.run_all"], db_pending.set_global(name, value), socket)
+        db_client.execute(host.run_all, db_pending.set_global(name, value), socket)
     except CommandFailed as error:
         # Whatever a running server does not take, its next start decides; only a lost connection is another matter.
         if db_pending.refuses(error.err):

@@ -1,5 +1,7 @@
 """A running server that hadb did not set up: its options, variables and accounts, and what an adoption changes."""
 
+from __future__ import annotations
+
 import contextlib
 import re
 from collections.abc import Mapping
@@ -11,11 +13,11 @@ from hadb_core.adoption import items, of_server
 from hadb_core.database import db_accounts, db_config, db_facts, db_server
 from hadb_core.effects import db_client, db_contents, places
 from hadb_core.errors import Refused
+from hadb_core.host import Host
+from hadb_core.ops import server_trial
 from hadb_core.pillar import access
 from hadb_core.pillar import document as documents
 from hadb_core.process import run
-
-__virtualname__ = "dbliving"
 
 _SOCKET = "/run/mysqld/mysqld.sock"
 # Options that say where the others are.
@@ -28,12 +30,8 @@ _SET_BY_HAND = {
 }
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-def server(mount_points: list[str]) -> dict[str, Any]:
-    """Internal. Return this node's running server that has its data on one of some filesystems, else ``{}``.
+def server(host: Host, mount_points: list[str]) -> dict[str, Any]:
+    """Return this node's running server that has its data on one of some filesystems, else ``{}``.
 
     mount_points
         Of those filesystems.
@@ -41,20 +39,14 @@ def server(mount_points: list[str]) -> dict[str, Any]:
     ``flavour``, ``options`` (of its files and its command line), ``variables``,
     which of them were ``given`` by a file and which
     ``set`` while it ran, and ``accounts`` as in ``db_accounts.summary``. Secrets are hidden.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' dbliving.server '[/var/lib/mysql]'
     """
     process = _process(mount_points)
     if not process:
         return {}
-    run_all, words = __salt__["cmd.run_all"], files.text(process / "cmdline").split("\0")[1:]
+    run_all, words = host.run_all, files.text(process / "cmdline").split("\0")[1:]
     flavour = "mariadb" if "mariadb" in (process / "exe").readlink().name else "mysql"
     options = db_config.options(
-        [*_from_files(flavour, words), *(one for one in words if not one.startswith(_OF_FILES))]
+        [*_from_files(host, flavour, words), *(one for one in words if not one.startswith(_OF_FILES))]
     )
     socket = options.get("socket") or _SOCKET
     rows = db_client.query(run_all, db_facts.VARIABLES[flavour], socket)
@@ -72,35 +64,29 @@ def server(mount_points: list[str]) -> dict[str, Any]:
     }
 
 
-def adoption(document: Mapping[str, Any]) -> dict[str, list[str]]:
-    """Internal. Return what an adoption would keep, change or refuse of the running server and its accounts.
+def adoption(host: Host, document: Mapping[str, Any]) -> dict[str, list[str]]:
+    """Return what an adoption would keep, change or refuse of the running server and its accounts.
 
     A trial server is started for it.
 
     document
         The merged settings, as ``hadb.document`` returns them.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbliving.adoption "$(cat document.json)"
     """
     database, point = document["database"], document["storage"]["filesystem"]["mount_point"]
-    living = server([point])
+    living = server(host, [point])
     if not living:
         raise Refused(
             f"no server is running with its data in {point}", "correct hadb:storage:filesystem:mount_point"
         )
     if living["flavour"] != database["flavour"]:
         return items.by_fate([items.refused("server", living["flavour"], "correct hadb:database:flavour")])
-    config = db_config.of_document(documents.with_secret_settings(document, __pillar__))
-    there = db_contents.Server(__salt__["cmd.run_all"], living["variables"]["socket"], living["flavour"])
+    config = db_config.of_document(documents.with_secret_settings(document, host.pillar))
+    there = db_contents.Server(host.run_all, living["variables"]["socket"], living["flavour"])
     contents, facts = there.read()
-    target = access.wanted(database, __pillar__)
+    target = access.wanted(database, host.pillar)
     resolves = living["variables"]["skip_name_resolve"] == "OFF"
     try:
-        settings = list(of_server.settings(living, config, __salt__["dbtrial.variables"](document)))
+        settings = list(of_server.settings(living, config, server_trial.variables(host, document)))
     except Refused as error:
         settings = [items.refused("server", error.reason, error.remedy)]
     settings += of_server.paths(living, point)
@@ -126,9 +112,9 @@ def _process(mount_points: list[str]) -> Path | None:
     return None
 
 
-def _from_files(flavour: str, words: list[str]) -> list[str]:
+def _from_files(host: Host, flavour: str, words: list[str]) -> list[str]:
     """Return what the option files tell a server with this command line, from all the groups that it reads."""
-    run_all, groups = __salt__["cmd.run_all"], ["--mysqld"]
+    run_all, groups = host.run_all, ["--mysqld"]
     if flavour == "mysql":
         series = re.findall(r"Ver (\d+\.\d+)", run(run_all, [db_client.program(), "--version"]).out)
         groups = ["mysqld", "server", *(f"mysqld-{one}" for one in series)]

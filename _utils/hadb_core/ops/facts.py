@@ -3,6 +3,8 @@
 Reads only. Salt knows its functions as ``hadb``, like those of ``hadb.py``.
 """
 
+from __future__ import annotations
+
 import contextlib
 import grp
 import json
@@ -15,7 +17,6 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-import salt.utils.path
 import salt.version
 
 from hadb_core import VERSION, files, notices
@@ -36,30 +37,38 @@ from hadb_core.effects import (
 from hadb_core.errors import HadbError, Refused
 from hadb_core.fencing import ipmi_access, ipmi_passwords
 from hadb_core.findings import DIGEST
+from hadb_core.host import Host, remote
 from hadb_core.monitor import packets
+from hadb_core.ops import (
+    backups,
+    bmc,
+    cib,
+    corosync,
+    heartbeat,
+    readiness,
+    sbd,
+    server_node,
+    server_tls,
+    server_trial,
+    volume,
+)
+from hadb_core.ops import server as server_ops
 from hadb_core.orch import firewall
 from hadb_core.pillar import access
 from hadb_core.pillar import document as documents
-from hadb_core.process import asking_once, runner
+from hadb_core.process import asking_once
 from hadb_core.storage import read_only, reservation
-
-__virtualname__ = "hadb"
 
 Settings = Mapping[str, Any]
 
 _LEGACY_TABLES = ("/proc/net/ip_tables_names", "/proc/net/ip6_tables_names")
 _UFW = "/etc/ufw/ufw.conf"
 _FENCED = "/var/lib/hadb/fenced"
-_run = runner(lambda: __salt__)
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dict[str, Any]:
-    """
-    Internal. Return what this node knows about the given topics.
+@remote("hadb.facts")
+def facts(host: Host, topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dict[str, Any]:
+    """Return what this node knows about the given topics.
 
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``, ``access``,
@@ -70,12 +79,6 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
 
     Each topic's value is its facts, or ``{"error": text}`` when it could not be read. ``digest`` is added: the
     fingerprint of the pillar that they were read by.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt '*' hadb.facts '[system, luns]'
     """
     unknown = [topic for topic in topics if topic not in _TOPICS]
     if unknown:
@@ -83,27 +86,21 @@ def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dic
         raise Refused(
             f"hadb on this minion does not know the topics {', '.join(unknown)}", "`salt-run hadb.check`"
         )
-    with documents.overlaid(__pillar__, pillar):
-        settings = __salt__["hadb.document"]()
+    with documents.overlaid(host.pillar, pillar):
+        settings = host.document()
         if not settings.get("nodes"):
-            raise Refused(__salt__["hadb.faults"]()[0])
+            raise Refused(host.faults()[0])
         with asking_once("crm_mon", "cibadmin", "crm_simulate"):
-            found = {topic: _gather(topic, settings) for topic in topics}
+            found = {topic: _gather(host, topic, settings) for topic in topics}
         return {**found, DIGEST: documents.digest(settings)}
 
 
-def answering(addresses: list[str]) -> dict[str, str | None]:
-    """
-    Internal. Return the MAC address that answers for each address in this node's networks, None where nobody does.
+@remote("hadb.answering")
+def answering(host: Host, addresses: list[str]) -> dict[str, str | None]:
+    """Return the MAC address that answers for each address in this node's networks, None where nobody does.
 
     addresses
         A list; the kernel is made to ask by ARP, or by neighbour discovery.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 hadb.answering '[10.20.0.50]'
     """
     for address in addresses:
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
@@ -113,7 +110,7 @@ def answering(addresses: list[str]) -> dict[str, str | None]:
     # The kernel asks three times, one second apart (mcast_solicit, retrans_time_ms), before it gives up.
     deadline = time.monotonic() + 4
     while True:
-        table = json.loads(_run(["ip", "-json", "neighbour", "show"]).out or "[]")
+        table = json.loads(host.run("ip", "-json", "neighbour", "show").out or "[]")
         known = [one for one in table if one["dst"] in addresses]
         waiting = any("INCOMPLETE" in one.get("state", ()) for one in known)
         if not waiting or time.monotonic() > deadline:
@@ -126,20 +123,20 @@ def answering(addresses: list[str]) -> dict[str, str | None]:
         time.sleep(0.2)
 
 
-def _gather(topic: str, settings: Settings) -> Any:
+def _gather(host, topic: str, settings: Settings) -> Any:
     try:
-        return _TOPICS[topic](settings)
+        return _TOPICS[topic](host, settings)
     except HadbError as error:
         return {"error": str(error)}
     except Exception as error:  # what goes wrong with one topic must not hide the others
         return {"error": f"{type(error).__name__}: {error}"}
 
 
-def _system(settings: Settings) -> dict[str, Any]:
-    links = json.loads(_run(["ip", "-json", "address", "show"]).out)
+def _system(host: Host, settings: Settings) -> dict[str, Any]:
+    links = json.loads(host.run("ip", "-json", "address", "show").out)
     return {
         "hostname": socket.gethostname(),
-        "machine_id": __grains__.get("machine_id", ""),
+        "machine_id": host.grains.get("machine_id", ""),
         "time": time.time(),
         "salt": salt.version.__version__,
         "core": VERSION,
@@ -148,16 +145,16 @@ def _system(settings: Settings) -> dict[str, Any]:
         "interfaces": _interfaces(links),
         "unlinked": [link["ifname"] for link in links if "LOWER_UP" not in link["flags"]],
         "hardware": [link["address"] for link in links if "address" in link],
-        "neighbours": _at_vips([vip["address"] for vip in settings["vips"].values()], links),
+        "neighbours": _at_vips(host, [vip["address"] for vip in settings["vips"].values()], links),
         "ids": _ids(settings["database"]["user"]),
-        "cables": __salt__["heartbeat.check"](settings),
-        "certificate_warnings": _tls(settings).get("warnings", []),
-        **_firewall(settings),
+        "cables": heartbeat.check(host, settings),
+        "certificate_warnings": _tls(host, settings).get("warnings", []),
+        **_firewall(host, settings),
         "peer_port": _peer_port(settings),
-        "os": [__grains__.get("os", ""), str(__grains__.get("osmajorrelease", ""))],
-        "has_own_packages": "packages" in (__pillar__.get("hadb") or {}),
-        "placeholders": documents.placeholders(__pillar__.get("hadb")),
-        "new_placeholders": documents.placeholders(__pillar__.get("hadb"), _secrets_in_use(settings)),
+        "os": [host.grains.get("os", ""), str(host.grains.get("osmajorrelease", ""))],
+        "has_own_packages": "packages" in (host.pillar.get("hadb") or {}),
+        "placeholders": documents.placeholders(host.pillar.get("hadb")),
+        "new_placeholders": documents.placeholders(host.pillar.get("hadb"), _secrets_in_use(settings)),
         "uses_repository": restic.is_configured(settings["backup"].get("offsite", {}).get("repository")),
         **_paths(settings),
     }
@@ -179,9 +176,9 @@ def _secrets_in_use(settings: Settings) -> set[str]:
     }
 
 
-def _at_vips(vips: list[str], links: list[dict[str, Any]]) -> dict[str, str | None]:
+def _at_vips(host: Host, vips: list[str], links: list[dict[str, Any]]) -> dict[str, str | None]:
     """Return who else answers for each VIP. A neighbour's entry names only who spoke last; the node that holds one hears only rivals."""
-    found = answering(vips)
+    found = answering(host, vips)
     for link in links:
         held = [one["local"] for one in link.get("addr_info", ()) if one.get("local") in vips]
         # The kernel never asks again for an address of its own, so that entry may name a rival that is long gone.
@@ -190,14 +187,16 @@ def _at_vips(vips: list[str], links: list[dict[str, Any]]) -> dict[str, str | No
     return found
 
 
-def _firewall(settings: Settings) -> dict[str, Any]:
+def _firewall(host: Host, settings: Settings) -> dict[str, Any]:
     """Return which of hadb's ports this node's packet filter surely keeps out, and whose rules cannot be read."""
-    which = salt.utils.path.which
-    ruleset = json.loads(_run(["nft", "--json", "list", "ruleset"]).out) if which("nft") else {"nftables": []}
+    which = host.find
+    ruleset = (
+        json.loads(host.run("nft", "--json", "list", "ruleset").out) if which("nft") else {"nftables": []}
+    )
     has_legacy = any("filter" in (files.read(table) or "") for table in _LEGACY_TABLES)
     is_unread = has_legacy or firewall.has_foreign_rules(ruleset)
     if not is_unread and not which("nft") and which("iptables-save"):
-        is_unread = bool(re.search(r"\b(DROP|REJECT)\b", _run(["iptables-save"]).out))
+        is_unread = bool(re.search(r"\b(DROP|REJECT)\b", host.run("iptables-save").out))
     uses_ufw = re.search(r"^ENABLED=yes", files.read(_UFW) or "", re.MULTILINE)
     return {
         "firewall": firewall.closed(ruleset, firewall.wanted(settings)),
@@ -218,7 +217,7 @@ def _paths(settings: Settings) -> dict[str, Any]:
     return {"paths": [one.path for one in there], "digests": server_paths.digests(read)}
 
 
-def _top(_settings: Settings) -> list[str]:
+def _top(host: Host, _settings: Settings) -> list[str]:
     """Return the environments from which a highstate syncs hadb's modules; none if they come from the Python package."""
     if "/saltext/" in __file__:
         return []
@@ -228,9 +227,9 @@ def _top(_settings: Settings) -> list[str]:
     return list(matches) if isinstance(matches, Mapping) else []
 
 
-def _feature_set(_settings: Settings) -> str:
+def _feature_set(host: Host, _settings: Settings) -> str:
     """Return the installed Pacemaker's feature set, such as ``3.16.2``."""
-    return "".join(re.findall(r"Supporting v([\d.]+)", _run(["pacemakerd", "--features"]).out))
+    return "".join(re.findall(r"Supporting v([\d.]+)", host.run("pacemakerd", "--features").out))
 
 
 def _interfaces(links: list[dict[str, Any]]) -> dict[str, list[str]]:
@@ -263,28 +262,24 @@ def _ids(user: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _bmc(settings: Settings) -> dict[str, Any]:
+def _bmc(host: Host, settings: Settings) -> dict[str, Any]:
     """Ask the other node's BMC and its other fence devices, which is what fencing will have to do."""
     peer = documents.peer_of(settings, socket.gethostname())
     node = settings["nodes"][peer]
     agents = [device["agent"] for device in node.get("fencing", {}).values()]
-    if _lacks_bmc_client(settings, peer) or not all(map(salt.utils.path.which, agents)):
+    if _lacks_bmc_client(host, settings, peer) or not all(map(host.find, agents)):
         return {"not_installed": True}
-    known = (
-        __salt__["ipmitool.access"](node["bmc"]["address"])
-        if "bmc" in node
-        else {"power": "on", "faults": []}
-    )
-    others = __salt__["pacemaker.device_faults"](peer) if agents else []
+    known = bmc.access(host, node["bmc"]["address"]) if "bmc" in node else {"power": "on", "faults": []}
+    others = readiness.device_faults(host, peer) if agents else []
     return {**known, "faults": [*known["faults"], *others]}
 
 
-def _lacks_bmc_client(settings: Settings, peer: str) -> bool:
+def _lacks_bmc_client(host: Host, settings: Settings, peer: str) -> bool:
     if "bmc" not in settings["nodes"][peer]:
         return False
     if ipmi_access.speaks_redfish(settings["fencing"]):
         return not redfish.is_installed()
-    return salt.utils.path.which("ipmitool") is None
+    return host.find("ipmitool") is None
 
 
 def _fenced(settings: Settings) -> dict[str, Any]:
@@ -296,21 +291,21 @@ def _fenced(settings: Settings) -> dict[str, Any]:
     return {"node": peer, "at": left.stat().st_mtime, "seconds": int(files.text(left).strip() or 0)}
 
 
-def _cipher_zero(settings: Settings) -> dict[str, Any]:
+def _cipher_zero(host: Host, settings: Settings) -> dict[str, Any]:
     peer = documents.peer_of(settings, socket.gethostname())
-    if _lacks_bmc_client(settings, peer):
+    if _lacks_bmc_client(host, settings, peer):
         return {"not_installed": True}
     if "bmc" not in settings["nodes"][peer]:
         return {"refused": True}
-    return {"refused": __salt__["ipmitool.cipher_zero_refused"](settings["nodes"][peer]["bmc"]["address"])}
+    return {"refused": bmc.cipher_zero_refused(host, settings["nodes"][peer]["bmc"]["address"])}
 
 
-def _corosync(settings: Settings) -> dict[str, Any]:
-    found = __salt__["corosync.membership"]()
-    return {**found, "saved": __salt__["corosync.saved"]()} if found["running"] else found
+def _corosync(host: Host, settings: Settings) -> dict[str, Any]:
+    found = corosync.membership(host)
+    return {**found, "saved": corosync.saved(host)} if found["running"] else found
 
 
-def _clients(settings: Settings) -> list[dict[str, Any]]:
+def _clients(host: Host, settings: Settings) -> list[dict[str, Any]]:
     """Try every account that may come from anywhere; the others may rightly be refused here."""
     port = settings["database"]["port"]
     accounts = [
@@ -322,8 +317,8 @@ def _clients(settings: Settings) -> list[dict[str, Any]]:
         {
             "account": account,
             "address": vip["address"],
-            **__salt__["dbinstance.reachable"](
-                vip["address"], port, account, f"hadb:database:accounts:{account}:password"
+            **server_ops.reachable(
+                host, vip["address"], port, account, f"hadb:database:accounts:{account}:password"
             ),
         }
         for vip in settings["vips"].values()
@@ -331,14 +326,14 @@ def _clients(settings: Settings) -> list[dict[str, Any]]:
     ]
 
 
-def _access(settings: Settings) -> list[dict[str, Any]]:
+def _access(host: Host, settings: Settings) -> list[dict[str, Any]]:
     """Return where access is not as the pillar says; nothing on a node without a running server."""
     database = settings["database"]
-    server = db_contents.Server(__salt__["cmd.run_all"], database["socket"], database["flavour"])
+    server = db_contents.Server(host.run_all, database["socket"], database["flavour"])
     if not db_client.ping(server.run_all, server.socket):
         return []
     vips = [vip["address"] for vip in settings["vips"].values()]
-    survey = server.survey(access.wanted(database, __pillar__))
+    survey = server.survey(access.wanted(database, host.pillar))
     found = [
         *survey.access.held_back,
         *db_audit.undone(survey.access.changes),
@@ -359,9 +354,9 @@ def _access(settings: Settings) -> list[dict[str, Any]]:
     ]
 
 
-def _luns(settings: Settings) -> list[dict[str, Any]]:
+def _luns(host: Host, settings: Settings) -> list[dict[str, Any]]:
     """Return ``halvm.luns``. While a LUN has yet to join the volume group, the pillar's also say whether it can."""
-    luns: list[dict[str, Any]] = __salt__["halvm.luns"]()
+    luns: list[dict[str, Any]] = volume.luns(host)
     storage = settings["storage"]
     wanted = {one["wwid"]: one for one in storage["luns"]}
     ours = [lun for lun in luns if lun["wwid"] in wanted and lun["paths"] and "error" not in lun]
@@ -373,7 +368,7 @@ def _luns(settings: Settings) -> list[dict[str, Any]]:
         return luns
     for lun in (*members, *joining):
         lun["sector_size"] = block.sector_size(lun["paths"][0])
-    paths = block.paths(__salt__["cmd.run_all"], [lun["wwid"] for lun in joining])
+    paths = block.paths(host.run_all, [lun["wwid"] for lun in joining])
     protections = write_protection.read(paths)
     for lun in joining:
         found = read_only.findings(lun["wwid"], protections[lun["wwid"]])
@@ -381,71 +376,73 @@ def _luns(settings: Settings) -> list[dict[str, Any]]:
     return luns
 
 
-def _volume(settings: Settings) -> dict[str, Any]:
-    return __salt__["halvm.volume"](settings["storage"]["vg"], settings["storage"]["lv"])
+def _volume(host: Host, settings: Settings) -> dict[str, Any]:
+    return volume.volume(host, settings["storage"]["vg"], settings["storage"]["lv"])
 
 
-def _reservations(settings: Settings) -> dict[str, Any]:
+def _reservations(host: Host, settings: Settings) -> dict[str, Any]:
     """Nothing is asked where nothing is reserved: not every array knows the question."""
     if not reservation.wanted(settings):
         return {}
     seen = {
         lun["wwid"]: len(lun["paths"])
-        for lun in __salt__["halvm.paths"]([lun["wwid"] for lun in settings["storage"]["luns"]])
+        for lun in volume.paths(host, [lun["wwid"] for lun in settings["storage"]["luns"]])
     }
-    return {wwid: {**__salt__["halvm.reservations"](wwid), "paths": paths} for wwid, paths in seen.items()}
+    return {wwid: {**volume.reservations(host, wwid), "paths": paths} for wwid, paths in seen.items()}
 
 
-def _settings(settings: Settings) -> list[str]:
-    return [*__salt__["dbtrial.of_pillar"](settings), *_tls(settings).get("faults", ())]
+def _settings(host: Host, settings: Settings) -> list[str]:
+    return [*server_trial.of_pillar(host, settings), *_tls(host, settings).get("faults", ())]
 
 
-def _tls(settings: Settings) -> Mapping[str, Any]:
+def _tls(host: Host, settings: Settings) -> Mapping[str, Any]:
     database = settings["database"]
-    return __salt__["dbtls.status"](db_tls.names(settings), database["socket"]) if "tls" in database else {}
+    return server_tls.status(host, db_tls.names(settings), database["socket"]) if "tls" in database else {}
 
 
-def _configuration(settings: Settings) -> list[dict[str, str]]:
-    return [*__salt__["pacemaker.objections"](settings), *fresh.refusals(__salt__["cmd.run_all"], settings)]
+def _configuration(host: Host, settings: Settings) -> list[dict[str, str]]:
+    return [*cib.objections(host, settings), *fresh.refusals(host.run_all, settings)]
 
 
-def _backup(settings: Settings) -> dict[str, Any]:
+def _backup(host: Host, settings: Settings) -> dict[str, Any]:
     logged = settings["backup"].get("log")
-    unsaved = __salt__["dbbackup.unsaved"](settings["database"]["socket"]) if logged else []
-    return {"last": __salt__["dbbackup.last"](), "unsaved": unsaved}
+    unsaved = backups.unsaved(host, settings["database"]["socket"]) if logged else []
+    return {"last": backups.last(host), "unsaved": unsaved}
 
 
-def _switchover(settings: Settings) -> dict[str, Any]:
+def _switchover(host: Host, settings: Settings) -> dict[str, Any]:
     """Each node's share of the checks before a move. The active one's is small: it shares its CPU with the clients."""
-    run_all = __salt__["cmd.run_all"]
+    run_all = host.run_all
     if fresh.node(run_all, settings).has_volume():
         is_drained = db_drain.is_drained(run_all, settings["database"]["socket"])
         return {"is_drained": is_drained, "against_a_move": fresh.against_a_move(run_all)}
-    return {topic: _gather(topic, settings) for topic in ("takeover", "unfit")}
+    return {topic: _gather(host, topic, settings) for topic in ("takeover", "unfit")}
 
 
 _TOPICS: dict[str, Callable[[Settings], Any]] = {
     "system": _system,
-    "clock": lambda settings: time.time(),
+    "clock": lambda host, settings: time.time(),
     "luns": _luns,
     "volume": _volume,
     "bmc": _bmc,
     "cipher_zero": _cipher_zero,
     "fenced": _fenced,
     "corosync": _corosync,
-    "cluster": lambda settings: __salt__["pacemaker.status"](),
+    "cluster": lambda host, settings: cib.status(host),
     "clients": _clients,
     "access": _access,
     "reservations": _reservations,
-    "sbd": lambda settings: __salt__["sbd.status"](settings),
-    "takeover": lambda settings: __salt__["pacemaker.takeover"](),
-    "unfit": lambda settings: fresh.findings(__salt__["cmd.run_all"], settings, __pillar__),
+    "sbd": lambda host, settings: sbd.status(host, settings),
+    "takeover": lambda host, settings: readiness.takeover(host),
+    "unfit": lambda host, settings: fresh.findings(host.run_all, settings, host.pillar),
     "switchover": _switchover,
-    "certificates": lambda settings: __salt__["dbnode.certificates"](settings["database"]["config_file"]),
+    "certificates": lambda host, settings: server_node.certificates(
+        host, settings["database"]["config_file"]
+    ),
     "backup": _backup,
     "feature_set": _feature_set,
     "top": _top,
-    "offsite": lambda settings: attributes.asked(__salt__["cmd.run_all"], notices.OFFSITE),
+    "offsite": lambda host, settings: attributes.asked(host.run_all, notices.OFFSITE),
     "configuration": _configuration,
     "settings": _settings,
 }

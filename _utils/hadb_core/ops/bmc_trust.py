@@ -1,33 +1,25 @@
 """The keys by which this node recognises Redfish BMCs. Another key gets no password, and is not believed."""
 
+from __future__ import annotations
+
+import functools
 import socket
 
-from hadb_core import arguments
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import Refused
 from hadb_core.fencing import bmc_keys, ipmi_access
-
-__virtualname__ = "ipmitool"
-
-
-def __virtual__() -> str:
-    return __virtualname__
+from hadb_core.host import Host, remote
+from hadb_core.ops import bmc as bmc_ops
 
 
-def known_keys() -> dict[str, str]:
-    """Return by what this node recognises each node's Redfish BMC: the fingerprint of its key, or ``a CA``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' ipmitool.known_keys
-    """
+@remote("ipmitool.known_keys")
+def known_keys(host: Host) -> dict[str, str]:
+    """Return by what this node recognises each node's Redfish BMC: the fingerprint of its key, or ``a CA``."""
     return {node: bmc_keys.described(known.trust) for node, known in known_bmcs.read().items()}
 
 
-@arguments.checked
-def accept_key(node: str, fingerprint: str | None = None, test: bool = False) -> dict[str, str]:
+@remote("ipmitool.accept_key")
+def accept_key(host: Host, node: str, fingerprint: str | None = None, test: bool = False) -> dict[str, str]:
     """Recognise a Redfish BMC by a new key, as ``salt-run hadb.rotate bmc=NODE`` does from the master.
 
     The BMC has to show that key, let the account in, and pass the checks of its identity. The key of this node's own
@@ -43,14 +35,8 @@ def accept_key(node: str, fingerprint: str | None = None, test: bool = False) ->
         Dry run: nothing changes, and no password is sent.
 
     Returns the fingerprints ``{"old": ..., "new": ...}``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 ipmitool.accept_key db2
     """
-    settings = __salt__["hadb.document"]()
+    settings = host.document()
     bmc = settings["nodes"].get(node, {}).get("bmc")
     if not bmc or not ipmi_access.speaks_redfish(settings["fencing"]):
         raise Refused(f"the pillar has no Redfish BMC for {node}", "only those have a key")
@@ -61,7 +47,7 @@ def accept_key(node: str, fingerprint: str | None = None, test: bool = False) ->
         )
     if fingerprint and not bmc_keys.FINGERPRINT.fullmatch(str(fingerprint)):
         raise Refused(f"{fingerprint!r} is no fingerprint", f"{bmc_keys.command(node)} shows the BMC's")
-    old, is_own = known_keys().get(node, "none"), node == socket.gethostname()
+    old, is_own = known_keys(host).get(node, "none"), node == socket.gethostname()
     new = fingerprint if is_own and fingerprint else redfish.key(node, bmc["address"], "")
     if fingerprint and new != fingerprint:
         reason, remedy = bmc_keys.other_key(node, fingerprint, new, "was to accept")
@@ -70,5 +56,5 @@ def accept_key(node: str, fingerprint: str | None = None, test: bool = False) ->
         if is_own:
             known_bmcs.record(node, bmc["address"], new)
         else:
-            known_bmcs.admit(__salt__["ipmitool.access"], node, bmc["address"], new)
+            known_bmcs.admit(functools.partial(bmc_ops.access, host), node, bmc["address"], new)
     return {"old": old, "new": new}

@@ -1,10 +1,11 @@
 """Copies of the database and of its backups: one beside the live server, and those off the site."""
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import Any
 
-from hadb_core import arguments
-from hadb_core.backup import offsite as remote
+from hadb_core.backup import offsite as offsite_job
 from hadb_core.backup.remote import fetching, known_repository, restic
 from hadb_core.backup.restore import side, staging
 from hadb_core.backup.routes import recovery
@@ -14,18 +15,15 @@ from hadb_core.backup.store import manifest, settings, share, timelines
 from hadb_core.backup.store.progress import teller
 from hadb_core.backup.store.settings import CONFIG, DATADIR
 from hadb_core.effects import db_client, turn
-
-__virtualname__ = "dbbackup"
-
-
-def __virtual__() -> str:
-    return __virtualname__
+from hadb_core.host import Host, remote
+from hadb_core.ops import server
 
 
-@arguments.checked
+@remote("dbbackup.copy")
 @share.errors_as_messages()
 @turn.scope()
 def copy(
+    host: Host,
     directory: str,
     name: str = "",
     until: str = "",
@@ -44,14 +42,8 @@ def copy(
 
     Returns what ``dbbackup.restore`` does, and ``place`` and ``client``: where the files are, and the command
     that logs in. With ``remove``, ``{"removed": whether there was a copy}``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbbackup.copy /backup until=now
     """
-    run_all, tell, goal = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
+    run_all, tell, goal = host.run_all, teller(__salt__, progress), timelines.goal(until)
     if remove and (test or not side.exists()):
         return {"removed": side.exists()}
     # A copy that runs is whole; any other may just be in the making.
@@ -67,7 +59,7 @@ def copy(
     def accept(route: Route) -> None:
         nonlocal place, warnings
         backup = able.catalog.directory / route.backup.name
-        staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
+        staging.refuse_unfit(route.backup, server.versions(host)["server"])
         place = side.place_for(able, route, config)
         if test:
             manifest.verify(backup)
@@ -80,10 +72,10 @@ def copy(
     return {**able.report(route, goal, warnings), "place": str(place), "client": client}
 
 
-@arguments.checked
+@remote("dbbackup.offsite")
 @share.errors_as_messages()
 @turn.scope()
-def offsite(test: bool = False, new_repository: bool = False) -> dict[str, Any]:
+def offsite(host: Host, test: bool = False, new_repository: bool = False) -> dict[str, Any]:
     """Copy this cluster's backups and binlogs to its restic repository. Call it on the node that has the volume.
 
     test
@@ -93,30 +85,24 @@ def offsite(test: bool = False, new_repository: bool = False) -> dict[str, Any]:
 
     Returns ``snapshots``, a line for each by its id, and the id of the new one as ``saved``, or with ``test``
     ``warnings``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbbackup.offsite
     """
     site = settings.read()
     with restic.opened(site.cluster) as repository:
         done: dict[str, Any]
         if test:
-            _, snapshots, warnings = remote.listed(repository, site)
+            _, snapshots, warnings = offsite_job.listed(repository, site)
             done = {"warnings": warnings}
         else:
-            able = recovery.of(__salt__["cmd.run_all"], site.directory, site.datadir, note=False)
-            done = {"saved": remote.send(repository, able, by_hand=True, is_new=new_repository)}
+            able = recovery.of(host.run_all, site.directory, site.datadir, note=False)
+            done = {"saved": offsite_job.send(repository, able, by_hand=True, is_new=new_repository)}
             snapshots = repository.snapshots()
-        return {**done, "snapshots": {one.id: remote.line(one) for one in snapshots}}
+        return {**done, "snapshots": {one.id: offsite_job.line(one) for one in snapshots}}
 
 
-@arguments.checked
+@remote("dbbackup.fetch")
 @share.errors_as_messages()
 @turn.scope()
-def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dict[str, Any]:
+def fetch(host: Host, snapshot: str = "", test: bool = False, progress: bool = False) -> dict[str, Any]:
     """Add to the backup directory what a snapshot in the restic repository has and it lacks.
 
     snapshot
@@ -126,19 +112,13 @@ def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dic
 
     Returns the ``snapshot`` in words, ``warnings``, and ``backups``: those that were fetched.
     A dry run has ``bytes`` too.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbbackup.fetch
     """
     site = settings.read()
     with restic.opened(site.cluster) as repository:
         directory = share.catalog(site.directory).directory
-        found, snapshots, warnings = remote.listed(repository, site)
-        chosen = remote.chosen(snapshots, str(snapshot), found.url)
-        job, named = fetching.Fetch(repository, chosen, directory), f"{chosen.id} ({remote.line(chosen)})"
+        found, snapshots, warnings = offsite_job.listed(repository, site)
+        chosen = offsite_job.chosen(snapshots, str(snapshot), found.url)
+        job, named = fetching.Fetch(repository, chosen, directory), f"{chosen.id} ({offsite_job.line(chosen)})"
         if test:
             return {
                 "snapshot": named,

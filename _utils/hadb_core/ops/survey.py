@@ -1,5 +1,7 @@
 """What a pillar can be written from, seen without one: a blank node, or a cluster built by hand."""
 
+from __future__ import annotations
+
 import contextlib
 import grp
 import ipaddress
@@ -16,12 +18,14 @@ from hadb_core.corosync import corosync_conf
 from hadb_core.database import db_memory
 from hadb_core.effects import cluster, places
 from hadb_core.errors import Refused
+from hadb_core.host import Host, remote
+from hadb_core.ops import bmc, corosync_files, existing_server, volume
+from hadb_core.ops import cib as cib_ops
+from hadb_core.ops import facts as facts_ops
 from hadb_core.pacemaker import cib_wanted
 from hadb_core.pillar import discovery
 from hadb_core.process import run
 from hadb_core.storage import block_lun, lvm_report
-
-__virtualname__ = "hadb"
 
 _CLASS = Path("/sys/class/net")
 _ISCSI = Path("/sys/class/iscsi_connection")
@@ -34,27 +38,17 @@ _LARGEST = 1600
 _USER = "mysql"
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-def surroundings(seconds: int = 10) -> dict[str, Any]:
-    """
-    Internal. Return what this node has that the pillar will have to say: its address, cables, shared LUNs, BMC and memory.
+@remote("hadb.surroundings")
+def surroundings(host: Host, seconds: int = 10) -> dict[str, Any]:
+    """Return what this node has that the pillar will have to say: its address, cables, shared LUNs, BMC and memory.
 
     seconds
         For how long it calls down its cables. The other node has to do the same meanwhile, to be heard.
 
     An interface that is off is switched on for that time. Nothing else is changed, and no pillar is needed.
     ``salt-run hadb.discover db1 db2`` joins what both nodes tell.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' hadb.surroundings
     """
-    links = json.loads(_said(["ip", "-json", "address", "show"]))
+    links = json.loads(_said(host, ["ip", "-json", "address", "show"]))
     addresses = {
         link["ifname"]: [
             f"{one['local']}/{one['prefixlen']}"
@@ -67,7 +61,7 @@ def surroundings(seconds: int = 10) -> dict[str, Any]:
         "hostname": socket.gethostname(),
         "address": discovery.own_address(_towards(str(__opts__["master_ip"])), _named(), addresses),
         "interfaces": addresses,
-        "heard": _heard(seconds),
+        "heard": _heard(host, seconds),
         "luns": [
             {
                 "wwid": lun["wwid"],
@@ -76,17 +70,17 @@ def surroundings(seconds: int = 10) -> dict[str, Any]:
                     {one["type"] for one in lun["signatures"]} | {*lun["holders"], *lun["mounts"]}
                 ),
             }
-            for lun in __salt__["halvm.luns"]()
+            for lun in volume.luns(host)
         ],
         "portals": _portals(),
-        "bmc": _bmc(),
+        "bmc": _bmc(host),
         "memory": db_memory.total(Path("/proc/meminfo").read_text(encoding="ascii")),
         "uids": {str(one.pw_uid): one.pw_name for one in pwd.getpwall()},
     }
 
 
-def _said(argv: list[str]) -> str:
-    return run(__salt__["cmd.run_all"], argv).out
+def _said(host: Host, argv: list[str]) -> str:
+    return run(host.run_all, argv).out
 
 
 def _portals() -> list[str]:
@@ -113,17 +107,17 @@ def _towards(host: str) -> str:
         return str(probe.getsockname()[0])
 
 
-def _heard(seconds: int) -> dict[str, list[list[str]]]:
+def _heard(host: Host, seconds: int) -> dict[str, list[list[str]]]:
     """Call down every cable, and return who was heard at each: ``{"eth2": [["db2", "eth2"]]}``."""
     names = [entry.name for entry in sorted(_CLASS.iterdir()) if _is_a_cable(entry)]
     off = [name for name in names if int((_CLASS / name / "flags").read_text(), 16) & 1 == 0]
     for name in off:
-        _said(["ip", "link", "set", "dev", name, "up"])
+        _said(host, ["ip", "link", "set", "dev", name, "up"])
     try:
         return _called(names, seconds)
     finally:
         for name in off:
-            _said(["ip", "link", "set", "dev", name, "down"])
+            _said(host, ["ip", "link", "set", "dev", name, "down"])
 
 
 def _is_a_cable(entry: Path) -> bool:
@@ -171,39 +165,33 @@ def _called(names: list[str], seconds: int) -> dict[str, list[list[str]]]:
     return {name: sorted([host, port] for host, port in ends if host != me) for name, ends in heard.items()}
 
 
-def _bmc() -> str:
+def _bmc(host: Host) -> str:
     """Return the address of this node's own BMC, ``""`` where the system does not know it."""
-    address = __salt__["ipmitool.local_address"]()
+    address = bmc.local_address(host)
     return "" if address in (None, "0.0.0.0") else str(address)  # noqa: S104
 
 
-def living() -> dict[str, Any]:
-    """
-    Internal. Return the cluster, the volume groups and the server's options of a node that hadb did not build; no pillar is needed.
+@remote("hadb.living")
+def living(host: Host) -> dict[str, Any]:
+    """Return the cluster, the volume groups and the server's options of a node that hadb did not build; no pillar is needed.
 
     ``objects`` (as in ``pacemaker.configuration``, secrets hidden), ``corosync`` (its file), ``luns`` (WWID and volume group),
     ``addresses`` (what the host names in that file stand for here), ``server`` (``dbliving.server``), its ``options`` (nothing
     where it does not run), ``types`` (of the cluster's filesystems that are mounted here) and ``user`` (the server's account).
     ``salt-run hadb.discover db1 db2`` makes a pillar of it.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' hadb.living
     """
-    objects = __salt__["pacemaker.configuration"]()["objects"]
+    objects = cib_ops.configuration(host)["objects"]
     points = [
         facts["param directory"].rstrip("/") for facts in objects.values() if "param directory" in facts
     ]
-    server, text = __salt__["dbliving.server"](points), __salt__["corosync.configuration"]()
+    server, text = existing_server.server(host, points), corosync_files.configuration(host)
     options = server.get("options", {})
     mounts = ((point, places.mounted(point)) for point in points)
     return {
         "objects": objects,
         "corosync": text,
         "addresses": _addresses(text or ""),
-        "luns": _volume_groups(points),
+        "luns": _volume_groups(host, points),
         "server": server,
         "options": options,
         "types": {point: mount.type for point, mount in mounts if mount},
@@ -211,47 +199,41 @@ def living() -> dict[str, Any]:
     }
 
 
-def _volume_groups(points: list[str]) -> dict[str, str | None]:
+def _volume_groups(host: Host, points: list[str]) -> dict[str, str | None]:
     """Return the volume group of each LUN. Refuses if one below these mount points cannot be read."""
-    luns = __salt__["halvm.luns"]()
+    luns = volume.luns(host)
     for lun in luns:
         if "error" in lun and set(lun["mounts"]) & set(points):
             raise Refused(f"the cluster needs LUN {lun['wwid']}, but {lun['error']}", block_lun.CHECK_PATHS)
     return {lun["wwid"]: lun["pv"]["vg"] for lun in luns if lun["pv"]}
 
 
-def adoption() -> dict[str, list[str]]:
-    """
-    Internal. Return what an adoption would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
+@remote("hadb.adoption")
+def adoption(host: Host) -> dict[str, list[str]]:
+    """Return what an adoption would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
 
     The CIB, corosync.conf and whether the server takes the pillar's settings; where the database runs also its mount, variables and
     accounts, and ``mounted`` lists the mount point. Nothing is changed.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' hadb.adoption
     """
-    settings = __salt__["hadb.document"]()
-    storage, cib = settings["storage"], cluster.cib(__salt__["cmd.run_all"])
-    faults = __salt__["hadb.facts"](["settings"])["settings"]
+    settings = host.document()
+    storage, cib = settings["storage"], cluster.cib(host.run_all)
+    faults = facts_ops.facts(host, ["settings"])["settings"]
     found = [
         *of_cluster.items(cib, cib_wanted.wanted(settings)),
-        *of_corosync.items(__salt__["corosync.configuration"]() or "", settings),
+        *of_corosync.items(corosync_files.configuration(host) or "", settings),
         *(
             items.refused(socket.gethostname(), None, one)
             for one in (faults.values() if isinstance(faults, dict) else faults)
         ),
     ]
-    if not __salt__["halvm.occupant"](storage["filesystem"]["mount_point"]):
+    if not volume.occupant(host, storage["filesystem"]["mount_point"]):
         return items.by_fate(found)
     devices = (
         f"/dev/{storage['vg']}/{storage['lv']}",
         f"/dev/mapper/{lvm_report.dm_name(storage['vg'], storage['lv'])}",
     )
     found += of_server.mount(places.mount_table(), storage, devices)
-    fates = items.joined({"node": items.by_fate(found), "server": __salt__["dbliving.adoption"](settings)})
+    fates = items.joined({"node": items.by_fate(found), "server": existing_server.adoption(host, settings)})
     return {**fates, items.HAS_VOLUME: [storage["filesystem"]["mount_point"]]}
 
 

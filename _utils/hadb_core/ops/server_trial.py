@@ -4,6 +4,8 @@ The trial has a directory, a socket and little memory of its own, and no network
 instance on the volume is read or written.
 """
 
+from __future__ import annotations
+
 import contextlib
 import pathlib
 from typing import Any
@@ -17,18 +19,15 @@ from hadb_core.database import (
 )
 from hadb_core.effects import db_client, option_trial, places, server_paths
 from hadb_core.errors import NotReady
+from hadb_core.host import Host
+from hadb_core.ops import server
 from hadb_core.pillar import document as documents
-
-__virtualname__ = "dbtrial"
 
 CONFIG = "/etc/hadb/my.cnf"
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
 def faults(
+    host: Host,
     text: str,
     flavour: str = "mariadb",
     binary: str = "/usr/sbin/mysqld",
@@ -37,7 +36,7 @@ def faults(
     path: str = CONFIG,
     mount_point: str = "",
 ) -> list[str]:
-    """Internal. Return why a server would not start on this node with an option file, one sentence each; empty if it would.
+    """Return why a server would not start on this node with an option file, one sentence each; empty if it would.
 
     A value that the server would ignore or replace counts too, unless the option file that is there has it already.
 
@@ -56,15 +55,9 @@ def faults(
         Of the volume; default: the directory above the data directory.
 
     Raises ``NotReady`` where no server is installed.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db2 dbtrial.faults "$(cat my.cnf)"
     """
     return option_trial.faults(
-        __salt__["cmd.run_all"],
+        host.run_all,
         text,
         flavour,
         binary,
@@ -72,46 +65,32 @@ def faults(
         path,
         mount_point,
         start=start,
-        knows_zones=not start or _zone_is_known(db_config.of_server(text), path),
+        knows_zones=not start or _zone_is_known(host, db_config.of_server(text), path),
     )
 
 
-def variables(document: dict[str, Any]) -> dict[str, str]:
-    """Internal. Return the variables of a trial server that is started with what the pillar says; ``Refused`` where it does not start.
+def variables(host: Host, document: dict[str, Any]) -> dict[str, str]:
+    """Return the variables of a trial server that is started with what the pillar says; ``Refused`` where it does not start.
 
     document
         The merged settings, as ``hadb.document`` returns them.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbtrial.variables "$(cat document.json)"
     """
-    found = option_trial.variables(
-        __salt__["cmd.run_all"], documents.with_secret_settings(document, __pillar__)
-    )
+    found = option_trial.variables(host.run_all, documents.with_secret_settings(document, host.pillar))
     return {name: secret_values.shown(name, value) or "" for name, value in found.items()}
 
 
-def of_pillar(document: dict[str, Any]) -> list[str]:
-    """Internal. Return why the server of this node would not start with what the pillar says, before any file is written.
+def of_pillar(host: Host, document: dict[str, Any]) -> list[str]:
+    """Return why the server of this node would not start with what the pillar says, before any file is written.
 
     document
         The merged settings, as ``hadb.document`` returns them.
 
     The sentences of :func:`faults`. Only the memory is compared where no server is installed yet, or AppArmor
     lacks the rules that come with the next run.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt-call dbtrial.of_pillar "$(salt-call --out=json hadb.document | jq -c .local)"
     """
     database = document["database"]
     text, path = (
-        db_config.of_document(documents.with_secret_settings(document, __pillar__)),
+        db_config.of_document(documents.with_secret_settings(document, host.pillar)),
         database["config_file"],
     )
     chosen = db_config.of_server(text)
@@ -119,6 +98,7 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
     if not any(db_fitness.confined(database, document["backup"].get("directory", ""), profiles, chosen)):
         with contextlib.suppress(NotReady):
             return faults(
+                host,
                 text,
                 database["flavour"],
                 database["binary"],
@@ -130,18 +110,16 @@ def of_pillar(document: dict[str, Any]) -> list[str]:
     return option_trial.too_large(chosen, db_config.keys(database["flavour"], database["settings"]))
 
 
-def _zone_is_known(chosen: dict[str, str], path: str) -> bool:
+def _zone_is_known(host: Host, chosen: dict[str, str], path: str) -> bool:
     """Return whether a server would start with its time zone: a named one needs tables that only the instance has."""
     zone = chosen.get("default_time_zone", "")
     if not db_trial.is_named(zone) or server_paths.configured(path).get("default_time_zone") == zone:
         return True
     if pathlib.Path(chosen.get("socket", "")).is_socket():
-        return bool(
-            db_client.query(__salt__["cmd.run_all"], db_facts.zone(zone), chosen["socket"])[0]["known"]
-        )
+        return bool(db_client.query(host.run_all, db_facts.zone(zone), chosen["socket"])[0]["known"])
     if "hadb.document" not in __salt__:
         return False
-    login = db_fitness.login(__salt__["hadb.document"]())
+    login = db_fitness.login(host.document())
     if not login:
         return False
-    return bool(__salt__["dbinstance.reachable"](*login, zone=zone).get("known"))
+    return bool(server.reachable(host, *login, zone=zone).get("known"))

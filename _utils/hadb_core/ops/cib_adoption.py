@@ -1,5 +1,7 @@
 """A cluster that was built by hand is given hadb's configuration while its database runs."""
 
+from __future__ import annotations
+
 import time
 import xml.etree.ElementTree as ET
 from collections.abc import Mapping
@@ -9,12 +11,12 @@ from typing import Any
 from hadb_core import files
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError, Refused
+from hadb_core.host import Host, remote
+from hadb_core.ops import cib, moves
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
 from hadb_core.pacemaker.cib_facts import label
-from hadb_core.process import run, runner
-
-__virtualname__ = "pacemaker"
+from hadb_core.process import run
 
 SAVED = Path("/var/lib/hadb/cib-before-hadb.xml")
 # The same until the end: who finds it goes on.
@@ -22,30 +24,19 @@ _UNDER_WAY = SAVED.with_name("cib-while-hadb-takes-over.xml")
 # Seconds until every node has told what runs on it.
 _FOUND = 120
 _PAUSE = 1
-_run = runner(lambda: __salt__)
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
-    """
-    Internal. Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
+@remote("pacemaker.adoption")
+def adoption(host: Host, document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
 
     document
         As in ``plan``.
 
     ``{"goes": ["group g_mysql", ...], "under_way": False, "refused": "", "remarks": [...]}``; ``under_way`` is whether ``adopt``
     has begun here and not come to its end, ``refused`` why it cannot be done. Nothing is changed.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 pacemaker.adoption "$(cat document.json)"
     """
-    old = _predecessor(document)
+    old = _predecessor(host, document)
     strangers = "; ".join(
         f"{name} is in {top} and does nothing that hadb knows" for name, top in old.strangers.items()
     )
@@ -60,32 +51,24 @@ def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def begin_adoption(document: Mapping[str, Any]) -> None:
-    """
-    Internal. Put a cluster that was built by hand into maintenance mode, in which nothing is stopped, until ``adopt`` ends it.
+def begin_adoption(host: Host, document: Mapping[str, Any]) -> None:
+    """Put a cluster that was built by hand into maintenance mode, in which nothing is stopped, until ``adopt`` ends it.
 
     document
         As in ``plan``.
 
     From here on nobody would take over. Refused where the cluster cannot be adopted, before anything is changed.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 pacemaker.begin_adoption "$(cat document.json)"
     """
-    refused = adoption(document)["refused"]
+    refused = adoption(host, document)["refused"]
     if refused:
         raise Refused(refused)
     if not _UNDER_WAY.exists():
-        files.replace(_UNDER_WAY, _run(["cibadmin", "--query"]).out, mode=0o600)
-    __salt__["pacemaker.maintenance"](True)
+        files.replace(_UNDER_WAY, host.run("cibadmin", "--query").out, mode=0o600)
+    moves.maintenance(host, True)
 
 
-def adopt(document: Mapping[str, Any]) -> None:
-    """
-    Internal. Give a cluster that was built by hand hadb's configuration, while its database runs.
+def adopt(host: Host, document: Mapping[str, Any]) -> None:
+    """Give a cluster that was built by hand hadb's configuration, while its database runs.
 
     document
         As in ``plan``.
@@ -93,50 +76,44 @@ def adopt(document: Mapping[str, Any]) -> None:
     In maintenance mode the old resources go, hadb's come, and every node tells which of them run on it. Maintenance ends when
     Pacemaker would leave the database alone then; otherwise this is an error, the database runs on, and the function can be
     called again. Nothing is done once the cluster is hadb's. The old configuration is kept in ``/var/lib/hadb/cib-before-hadb.xml``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 pacemaker.adopt "$(cat document.json)"
     """
-    known = adoption(document)
+    known = adoption(host, document)
     if not known["goes"] and not known["under_way"]:
         return
-    begin_adoption(document)
-    for item in _predecessor(document).objects:
-        _run(["cibadmin", "--delete", "--xpath", f"//{item.tag}[@id='{item.get('id')}']"])
+    begin_adoption(host, document)
+    for item in _predecessor(host, document).objects:
+        host.run("cibadmin", "--delete", "--xpath", f"//{item.tag}[@id='{item.get('id')}']")
     # What ran under the old names would be stopped as nobody's when maintenance ends.
-    _ask_anew()
-    __salt__["pacemaker.apply"](document)
+    _ask_anew(host)
+    cib.apply(host, document)
     # Of the configuration as it was: an interrupted run has deleted them.
     for constraint in predecessor(
         cib_merge.parse(files.text(_UNDER_WAY)), cib_wanted.wanted(document)
     ).rebound:
         text = ET.tostring(constraint, encoding="unicode")
         run(
-            __salt__["cmd.run_all"],
+            host.run_all,
             ["cibadmin", "--modify", "--allow-create", "--scope=constraints", "--xml-pipe"],
             stdin=text,
         )
-    _ask_anew()
-    _wait_found(cib_wanted.wanted(document).service())
-    then = __salt__["pacemaker.simulate"](maintenance=False)
+    _ask_anew(host)
+    _wait_found(host, cib_wanted.wanted(document).service())
+    then = cib.simulate(host, maintenance=False)
     if then["interrupted"] or then["fenced"]:
         raise HadbError(
             f"Pacemaker would interrupt {', '.join([*then['interrupted'], *then['fenced']])} when maintenance ends, so maintenance stays on. "
             "The database runs, but no failover is possible. What to do: `crm_mon -1r` shows what is found where; fix it and run "
             f"this again, or go back: `cibadmin --replace --xml-file {_UNDER_WAY}`"
         )
-    __salt__["pacemaker.maintenance"](False)
+    moves.maintenance(host, False)
     _UNDER_WAY.replace(SAVED)
 
 
-def _wait_found(service: tuple[str, ...]) -> None:
+def _wait_found(host: Host, service: tuple[str, ...]) -> None:
     """Wait until all that clients need is known to run on one node. Raises HadbError with what is not."""
     deadline = time.monotonic() + _FOUND
     while True:
-        known = __salt__["pacemaker.status"]()["resources"]
+        known = cib.status(host)["resources"]
         homes = {name: known.get(name, {}).get("node", "") for name in service}
         if all(homes.values()) and len(set(homes.values())) == 1:
             return
@@ -149,9 +126,9 @@ def _wait_found(service: tuple[str, ...]) -> None:
         time.sleep(_PAUSE)
 
 
-def _predecessor(document: Mapping[str, Any]) -> Predecessor:
-    return predecessor(cluster.cib(__salt__["cmd.run_all"]), cib_wanted.wanted(document))
+def _predecessor(host: Host, document: Mapping[str, Any]) -> Predecessor:
+    return predecessor(cluster.cib(host.run_all), cib_wanted.wanted(document))
 
 
-def _ask_anew() -> None:
-    _run(["crm_resource", "--refresh", "--force"])
+def _ask_anew(host: Host) -> None:
+    host.run("crm_resource", "--refresh", "--force")

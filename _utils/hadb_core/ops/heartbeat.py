@@ -4,6 +4,8 @@ Only the interfaces that the pillar names are touched, through what manages the 
 (ifupdown, Netplan or systemd-networkd), and files that belong to hadb.
 """
 
+from __future__ import annotations
+
 import json
 import socket
 import tempfile
@@ -12,7 +14,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-import salt.utils.path
 import salt.utils.yaml
 
 from hadb_core import files
@@ -25,10 +26,10 @@ from hadb_core.heartbeat import (
     heartbeat_wanted,
 )
 from hadb_core.heartbeat.heartbeat_managers import IFUPDOWN, NETPLAN, NETWORKD
+from hadb_core.host import Host
+from hadb_core.ops import corosync
 from hadb_core.pillar import interfaces
 from hadb_core.process import Result, run
-
-__virtualname__ = "heartbeat"
 
 _INTERFACES = Path("/etc/network/interfaces")
 _NET = "/sys/class/net"
@@ -37,28 +38,17 @@ _ROOT = Path("/")
 _CONFIGURED = 30  # s
 
 
-def __virtual__() -> str:
-    return __virtualname__
-
-
-def facts() -> dict[str, Any]:
-    """Internal. Return what is known about this node's interfaces, see :func:`hadb_core.heartbeat.heartbeat_plan.plan`.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt 'db*' heartbeat.facts
-    """
-    links = heartbeat_plan.read_links(_json(["ip", "-json", "-details", "address", "show"]))
-    is_running, unknown = __salt__["corosync.running"](), []
+def facts(host: Host) -> dict[str, Any]:
+    """Return what is known about this node's interfaces, see :func:`hadb_core.heartbeat.heartbeat_plan.plan`."""
+    links = heartbeat_plan.read_links(_json(host, ["ip", "-json", "-details", "address", "show"]))
+    is_running, unknown = corosync.running(host), []
     try:
-        declared = _declared()
+        declared = _declared(host)
     except (Refused, CommandFailed) as error:
         if not (is_running and any(_own_files().values())):
             raise
         declared, unknown = {name: {} for name in heartbeat_managers.MANAGERS}, [str(error)]
-    manager = _manager(declared)
+    manager = _manager(host, declared)
     if manager == IFUPDOWN and not heartbeat_ifupdown.reads_drop_ins(files.text(_INTERFACES)):
         raise Refused(
             f"{_INTERFACES} does not read /etc/network/interfaces.d",
@@ -68,7 +58,7 @@ def facts() -> dict[str, Any]:
         "manager": manager,
         "files": {str(path): files.text(path) for path in _own_files()[manager]},
         "links": links,
-        "default_routes": sorted(_default_routes()),
+        "default_routes": sorted(_default_routes(host)),
         "declared": declared[IFUPDOWN] | declared[NETPLAN],
         "applied": declared[NETWORKD],
         "corosync_running": is_running,
@@ -76,20 +66,14 @@ def facts() -> dict[str, Any]:
     }
 
 
-def check(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """Internal. Return why this node's ends of the direct cables cannot be configured, before anything is touched.
+def check(host: Host, document: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return why this node's ends of the direct cables cannot be configured, before anything is touched.
 
     document
         The merged settings, as ``hadb.document`` returns them.
 
     ``[{"found": ..., "remedy": ...}]``; nothing means that they can, or that the site configures them itself.
     What a running cluster has already is marked as a ``warning``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt-call heartbeat.check "$(salt-call --out=json hadb.document | jq -c .local)"
     """
     here = socket.gethostname()
     settings = interfaces.heartbeat(document, here)
@@ -97,136 +81,100 @@ def check(document: dict[str, Any]) -> list[dict[str, Any]]:
         return []
     links = {name: node["links"] for name, node in document["nodes"].items()}
     try:
-        plan = heartbeat_plan.plan(facts(), heartbeat_wanted.wanted(here, links, settings))
+        plan = heartbeat_plan.plan(facts(host), heartbeat_wanted.wanted(here, links, settings))
     except Refused as refused:
         return [{"found": refused.reason, "remedy": refused.remedy}]
     return [{"found": remark, "remedy": "", "warning": True} for remark in plan.remarks]
 
 
-def write_file(path: str, text: str) -> None:
-    """Internal. Put one of hadb's files in place; nothing is brought up or down by it.
+def write_file(host: Host, path: str, text: str) -> None:
+    """Put one of hadb's files in place; nothing is brought up or down by it.
 
     path, text
         The file and what goes into it; without a text it is removed.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 heartbeat.write_file /etc/network/interfaces.d/hadb-heartbeat "$TEXT"
     """
     if not text:
         Path(path).unlink(missing_ok=True)
     elif path == heartbeat_networkd.NETPLAN:
-        _merged_by_netplan(text)
+        _merged_by_netplan(host, text)
         # Netplan complains about a file that others can read.
         files.replace(path, text, mode=0o600)
     else:
         files.replace(path, text)
 
 
-def up(interface: str) -> None:
-    """Internal. Bring an interface up as its file says, also when its manager thinks that it is up already.
+def up(host: Host, interface: str) -> None:
+    """Bring an interface up as its file says, also when its manager thinks that it is up already.
 
     interface
         Its name.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 heartbeat.up vec1
     """
-    manager = _manager()
+    manager = _manager(host)
     if manager == IFUPDOWN:
         # A hand that removed the address did not tell ifupdown, hence --force.
-        _run(["ifup", "--force", interface])
+        _run(host, ["ifup", "--force", interface])
         return
     # Not `netplan apply`, which configures every interface anew and so takes the VIPs off theirs.
     is_new = files.changed(heartbeat_networkd.NETPLAN) > files.changed(
         heartbeat_networkd.netplan_unit(interface)
     )
     if manager == NETPLAN and is_new:
-        _run(["netplan", "generate"])
-    _run(["systemctl", "start", "systemd-networkd"])
-    _run(["networkctl", "reload"])
+        _run(host, ["netplan", "generate"])
+    _run(host, ["systemctl", "start", "systemd-networkd"])
+    _run(host, ["networkctl", "reload"])
     if Path(_NET, interface).exists():
-        _run(["networkctl", "reconfigure", interface])
+        _run(host, ["networkctl", "reconfigure", interface])
     # It works in the background; the state looks again.
     deadline = time.monotonic() + _CONFIGURED
-    while not _has_address(interface) and time.monotonic() < deadline:
+    while not _has_address(host, interface) and time.monotonic() < deadline:
         time.sleep(0.2)
 
 
-def down(interface: str) -> None:
-    """Internal. Take an interface down as its file says.
+def down(host: Host, interface: str) -> None:
+    """Take an interface down as its file says.
 
     interface
         Its name.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 heartbeat.down vec1
     """
-    if _manager() == IFUPDOWN:
-        _run(["ifdown", "--force", interface])
+    if _manager(host) == IFUPDOWN:
+        _run(host, ["ifdown", "--force", interface])
     elif Path(_NET, interface, "bonding").exists():
-        _run(["ip", "link", "delete", interface])
+        _run(host, ["ip", "link", "delete", interface])
     else:
-        _run(["ip", "address", "flush", "dev", interface])
+        _run(host, ["ip", "address", "flush", "dev", interface])
 
 
-def link_up(interface: str) -> None:
-    """Internal. Switch an interface on that has its address but is off.
+def link_up(host: Host, interface: str) -> None:
+    """Switch an interface on that has its address but is off.
 
     interface
         Its name.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 heartbeat.link_up vec1
     """
-    _run(["ip", "link", "set", "dev", interface, "up"])
+    _run(host, ["ip", "link", "set", "dev", interface, "up"])
 
 
-def enslave(bond: str, interface: str) -> None:
-    """Internal. Put an interface (back) into a bond.
+def enslave(host: Host, bond: str, interface: str) -> None:
+    """Put an interface (back) into a bond.
 
     bond, interface
         Their names.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 heartbeat.enslave bond1 vec1
     """
     # The kernel takes only an interface that is off.
-    _run(["ip", "link", "set", "dev", interface, "down"])
-    _run(["ip", "link", "set", "dev", interface, "master", bond])
+    _run(host, ["ip", "link", "set", "dev", interface, "down"])
+    _run(host, ["ip", "link", "set", "dev", interface, "master", bond])
 
 
-def bond_options(bond: str, options: dict[str, str]) -> None:
-    """Internal. Set options of a bond that is up.
+def bond_options(host: Host, bond: str, options: dict[str, str]) -> None:
+    """Set options of a bond that is up.
 
     bond
         Its name.
     options
         Kernel name -> value; the mode cannot be changed this way.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 heartbeat.bond_options bond1 '{arp_interval: 100}'
     """
     # On the command line a number arrives as one.
     words = [str(word) for pair in options.items() for word in pair]
-    _run(["ip", "link", "set", "dev", bond, "type", "bond", *words])
+    _run(host, ["ip", "link", "set", "dev", bond, "type", "bond", *words])
 
 
 def _own_files() -> dict[str, list[Path]]:
@@ -239,19 +187,19 @@ def _own_files() -> dict[str, list[Path]]:
     return {manager: sorted(Path(one).parent.glob(Path(one).name)) for manager, one in patterns.items()}
 
 
-def _manager(declared: Mapping[str, Mapping[str, str]] | None = None) -> str:
+def _manager(host: Host, declared: Mapping[str, Mapping[str, str]] | None = None) -> str:
     """Return who gets the cables; once hadb has written a file, that decides and nobody is asked.
 
     Raises :class:`~hadb_core.errors.Refused` when none of them manages this node's network.
     """
-    ours, usable = _own_files(), _usable()
+    ours, usable = _own_files(), _usable(host)
     if declared is None:
-        declared = {name: {} for name in usable} if any(ours.values()) else _declared()
+        declared = {name: {} for name in usable} if any(ours.values()) else _declared(host)
     return heartbeat_managers.chosen(usable, ours, declared)
 
 
-def _usable() -> list[str]:
-    which = salt.utils.path.which
+def _usable(host: Host) -> list[str]:
+    which = host.find
     is_usable = {
         IFUPDOWN: _INTERFACES.exists() and which("ifup"),
         NETPLAN: _netplan_files() and which("netplan"),
@@ -260,9 +208,9 @@ def _usable() -> list[str]:
     return [name for name, known in is_usable.items() if known]
 
 
-def _declared() -> dict[str, dict[str, str]]:
+def _declared(host: Host) -> dict[str, dict[str, str]]:
     """Return, by manager, where each interface is configured."""
-    usable, own = _usable(), Path(heartbeat_ifupdown.PATH)
+    usable, own = _usable(host), Path(heartbeat_ifupdown.PATH)
     of_ifupdown = [_INTERFACES, *sorted(own.parent.glob("*"))] if IFUPDOWN in usable else []
     return {
         IFUPDOWN: {
@@ -271,17 +219,17 @@ def _declared() -> dict[str, dict[str, str]]:
             if file.is_file() and file != own
             for name in heartbeat_ifupdown.declared(files.text(file))
         },
-        NETPLAN: _declared_by_netplan() if NETPLAN in usable else {},
-        NETWORKD: _applied_by_networkd() if NETPLAN in usable or NETWORKD in usable else {},
+        NETPLAN: _declared_by_netplan(host) if NETPLAN in usable else {},
+        NETWORKD: _applied_by_networkd(host) if NETPLAN in usable or NETWORKD in usable else {},
     }
 
 
-def _declared_by_netplan() -> dict[str, str]:
+def _declared_by_netplan(host: Host) -> dict[str, str]:
     try:
-        return heartbeat_networkd.declared_by_netplan(_merged_by_netplan())
+        return heartbeat_networkd.declared_by_netplan(_merged_by_netplan(host))
     except Refused:
         # A VLAN of the site on hadb's bond is valid only with hadb's file. Any other fault is raised again.
-        _merged_by_netplan(_netplan_files().get(heartbeat_networkd.NETPLAN, ""))
+        _merged_by_netplan(host, _netplan_files().get(heartbeat_networkd.NETPLAN, ""))
         return {}
 
 
@@ -291,13 +239,13 @@ def _netplan_files() -> dict[str, str]:
     return {f"/{file.relative_to(_ROOT)}": files.text(file) for file in found if file.is_file()}
 
 
-def _merged_by_netplan(ours: str = "") -> Any:
+def _merged_by_netplan(host: Host, ours: str = "") -> Any:
     """Return what Netplan makes of the site's files, with this text in the place of hadb's."""
     texts = _netplan_files() | {heartbeat_networkd.NETPLAN: ours}
     with tempfile.TemporaryDirectory(prefix="hadb-netplan-") as root:
         for path in filter(texts.get, texts):
             files.replace(root + path, texts[path], mode=0o600)
-        said = _run(["netplan", "get", f"--root-dir={root}"], answers=(0, 1))
+        said = _run(host, ["netplan", "get", f"--root-dir={root}"], answers=(0, 1))
     # Netplan 1.1 exits with 0 also after an error.
     if said.code or "Command failed" in said.err:
         why = " ".join(said.err.replace(root, "").split())
@@ -305,11 +253,11 @@ def _merged_by_netplan(ours: str = "") -> Any:
     return salt.utils.yaml.safe_load(said.out)
 
 
-def _applied_by_networkd() -> dict[str, str]:
+def _applied_by_networkd(host: Host) -> dict[str, str]:
     """Return the file that networkd applies to each interface. One that does not run is asked after its start."""
-    if _run(["systemctl", "--quiet", "is-active", "systemd-networkd"], answers=(0, 3, 4)).code:
+    if _run(host, ["systemctl", "--quiet", "is-active", "systemd-networkd"], answers=(0, 3, 4)).code:
         return {}
-    links = _json(["networkctl", "--json=short", "list"])["Interfaces"]
+    links = _json(host, ["networkctl", "--json=short", "list"])["Interfaces"]
     return {
         one["Name"]: one["NetworkFile"]
         for one in links
@@ -317,33 +265,35 @@ def _applied_by_networkd() -> dict[str, str]:
     }
 
 
-def _has_address(interface: str) -> bool:
+def _has_address(host: Host, interface: str) -> bool:
     shown = ["ip", "-oneline", "address", "show", "dev", interface, "scope", "global"]
-    return Path(_NET, interface).exists() and bool(_run(shown).out)
+    return Path(_NET, interface).exists() and bool(_run(host, shown).out)
 
 
-def _default_routes() -> set[str]:
+def _default_routes(host: Host) -> set[str]:
     routes = []
     for family in ("-4", "-6"):
         # Without IPv6 in the kernel `ip -6` ends with 1 or prints nothing; both mean no such route.
         out = _run(
-            ["ip", family, "-json", "route", "show", "default"], answers=(0, 1, 2) if family == "-6" else (0,)
+            host,
+            ["ip", family, "-json", "route", "show", "default"],
+            answers=(0, 1, 2) if family == "-6" else (0,),
         ).out
         routes += json.loads(out or "[]")
     hops = [hop for route in routes for hop in (route, *route.get("nexthops", ()))]
     return {hop["dev"] for hop in hops if "dev" in hop}
 
 
-def _json(argv: list[str]) -> Any:
-    out = _run(argv).out
+def _json(host: Host, argv: list[str]) -> Any:
+    out = _run(host, argv).out
     try:
         return json.loads(out)
     except ValueError:
         raise Unreadable(" ".join(argv), "not JSON", out[:200]) from None
 
 
-def _run(argv: list[str], answers: tuple[int, ...] = (0,)) -> Result:
-    program = salt.utils.path.which(argv[0])
+def _run(host: Host, argv: list[str], answers: tuple[int, ...] = (0,)) -> Result:
+    program = host.find(argv[0])
     if not program:
         raise CommandFailed(argv, 127, err=f"{argv[0]} is not installed")
-    return run(__salt__["cmd.run_all"], argv, answers=answers, timeout=60)
+    return run(host.run_all, argv, answers=answers, timeout=60)

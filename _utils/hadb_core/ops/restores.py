@@ -1,11 +1,13 @@
 """Restores: of the whole database, to any moment, or of some of its databases. What was there before is kept."""
 
+from __future__ import annotations
+
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from hadb_core import arguments, files
+from hadb_core import files
 from hadb_core.backup.restore import admission, catching_up, exchange, replaced, replacement, staging, whole
 from hadb_core.backup.routes import recovery
 from hadb_core.backup.routes.route import Route
@@ -20,19 +22,16 @@ from hadb_core.backup.tables import kept, safety, single, swap, transfer
 from hadb_core.database import db_datadir
 from hadb_core.effects import db_client, db_contents, turn, unfinished
 from hadb_core.errors import HadbError, Refused
+from hadb_core.host import Host, remote
+from hadb_core.ops import server as server_ops
 from hadb_core.pillar import access
 
-__virtualname__ = "dbbackup"
 
-
-def __virtual__() -> str:
-    return __virtualname__
-
-
-@arguments.checked
+@remote("dbbackup.restore")
 @share.errors_as_messages()
 @turn.scope()
 def restore(
+    host: Host,
     directory: str,
     name: str = "",
     replace: bool = False,
@@ -71,23 +70,20 @@ def restore(
     ``downtime``, ``old``, where the old data is, and ``half_restored``: the databases that another restore was loading
     at that moment. ``contents`` has for each database its ``tables`` and ``rows``, ``before`` and ``after``, and the
     tables that are ``gone`` or ``emptied``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbbackup.restore /backup
     """
-    run_all, tell, moment = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
-    server = _server(datadir, mount_point, socket)
-    tables = _tables(socket)
+    run_all, tell, moment = host.run_all, teller(__salt__, progress), timelines.goal(until)
+    server = _server(host, datadir, mount_point, socket)
+    tables = _tables(host, socket)
     warnings: list[str] = []
-    able = _recovery(directory, datadir, test)
-    job, admitting = whole.Restore(run_all, able, server, config, tell), _admission(socket, allow_damaged)
+    able = _recovery(host, directory, datadir, test)
+    job, admitting = (
+        whole.Restore(run_all, able, server, config, tell),
+        _admission(host, socket, allow_damaged),
+    )
     with contextlib.ExitStack() as staged:
 
         def accept(route: Route) -> None:
-            staging.refuse_unfit(route.backup, __salt__["dbinstance.versions"]()["server"])
+            staging.refuse_unfit(route.backup, server_ops.versions(host)["server"])
             warnings[:] = _consent(tables, replace, test)
             job.refuse_full(route)
             if test:
@@ -100,10 +96,11 @@ def restore(
     return {**able.report(route, moment, [*warnings, *job.warnings]), **done}
 
 
-@arguments.checked
+@remote("dbbackup.undo")
 @share.errors_as_messages()
 @turn.scope()
 def undo(
+    host: Host,
     directory: str,
     datadir: str = DATADIR,
     mount_point: str = "/dbmnt",
@@ -127,20 +124,14 @@ def undo(
 
     Returns ``name``, where that data was, ``old``, where the present data is kept, ``downtime``, ``warnings``
     and ``contents``.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbbackup.undo /backup
     """
-    run_all = __salt__["cmd.run_all"]
+    run_all = host.run_all
     turn.take(Path(settings.LOCK), within=0)
     if str(dump).endswith(".sql") and not remove:
-        return _load_safety_dump(directory, str(dump), socket, allow_damaged, test)
+        return _load_safety_dump(host, directory, str(dump), socket, allow_damaged, test)
     if dump or remove:
-        return _undo_databases(Path(directory), str(dump), socket, allow_damaged, test, remove)
-    server = _server(datadir, mount_point, socket)
+        return _undo_databases(host, Path(directory), str(dump), socket, allow_damaged, test, remove)
+    server = _server(host, datadir, mount_point, socket)
     # The way back does not depend on the share.
     able = recovery.Recovery(
         share.Catalog(Path(directory)), settings.read(), instance.stopped(run_all, datadir), None
@@ -148,14 +139,15 @@ def undo(
     job = whole.Restore(run_all, able, server, able.site.config, teller(__salt__, False))
     if job.is_undoing():
         return {"name": datadir, **({} if test else job.finish_undo()), "warnings": job.warnings}
-    name, admitting = str(job.put_aside().volume.datadir), _admission(socket, allow_damaged)
+    name, admitting = str(job.put_aside().volume.datadir), _admission(host, socket, allow_damaged)
     return {"name": name, **({} if test else job.undo(admitting)), "warnings": job.warnings}
 
 
-@arguments.checked
+@remote("dbbackup.restore_database")
 @share.errors_as_messages()
 @turn.scope()
 def restore_database(
+    host: Host,
     directory: str,
     database: str | list[str],
     name: str = "",
@@ -182,19 +174,13 @@ def restore_database(
     The new tables are loaded beside the old ones, and exchanged for them in one statement. Returns what
     :func:`restore` does; ``old`` is the name for :func:`undo`, or ``""``, and ``old_bytes`` its size. With
     ``stops_early``, ``until=now`` has ended before an unfinished restore of release 1.3 or older.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 dbbackup.restore_database /backup glance
     """
-    run_all, tell, goal = __salt__["cmd.run_all"], teller(__salt__, progress), timelines.goal(until)
-    _settle(socket, test)
+    run_all, tell, goal = host.run_all, teller(__salt__, progress), timelines.goal(until)
+    _settle(host, socket, test)
     here = trial.tables(run_all, socket)
     warnings: list[str] = []
-    server = __salt__["dbinstance.health"](socket)
-    able = _recovery(directory, server["datadir"], test)
+    server = server_ops.health(host, socket)
+    able = _recovery(host, directory, server["datadir"], test)
     known = {name for one in able.catalog.backups.values() for name in one.about.get("databases", ())}
     databases, place = single.names(database, {*here, *known}), able.catalog.directory
     job = replacement.Replacement(run_all, socket, databases, place, allow_damaged)
@@ -219,7 +205,7 @@ def restore_database(
                     if one not in there
                 )
                 return
-            with _working_copy(able, route, copy, config, tell) as replay:
+            with _working_copy(host, able, route, copy, config, tell) as replay:
                 warnings.extend([*replay.finish(), *swap.finish(trial.SOCKET)])
                 warnings.extend(events.disable_overdue(run_all, databases))
                 source = f"{backup.name} with its binlogs" if goal else backup.name
@@ -236,10 +222,10 @@ def restore_database(
 
 
 def _undo_databases(
-    place: Path, name: str, socket: str, allow_damaged: bool, test: bool, remove: bool
+    host: Host, place: Path, name: str, socket: str, allow_damaged: bool, test: bool, remove: bool
 ) -> dict[str, Any]:
-    run_all = __salt__["cmd.run_all"]
-    _settle(socket, test)
+    run_all = host.run_all
+    _settle(host, socket, test)
     with Connection(socket) as server:
         records = kept.named(server, name)
         if remove:
@@ -254,18 +240,18 @@ def _undo_databases(
     done = {}
     if not test:
         with job.begun():
-            job.take(kept.without_grants_to(records, _of_the_pillar(socket)))
+            job.take(kept.without_grants_to(records, _of_the_pillar(host, socket)))
             done = job.exchange(teller(__salt__, False))
     return {"name": name, **done, "warnings": [*filter(None, [lacking]), *job.warnings]}
 
 
 def _load_safety_dump(
-    directory: str, name: str, socket: str, allow_damaged: bool, test: bool
+    host: Host, directory: str, name: str, socket: str, allow_damaged: bool, test: bool
 ) -> dict[str, Any]:
     """Restore databases from a dump, by way of a working copy of the newest backup."""
-    run_all, tell = __salt__["cmd.run_all"], teller(__salt__, False)
-    _settle(socket, test)
-    able = _recovery(directory, db_client.datadir(run_all, socket), test)
+    run_all, tell = host.run_all, teller(__salt__, False)
+    _settle(host, socket, test)
+    able = _recovery(host, directory, db_client.datadir(run_all, socket), test)
     dump, config = safety.named(able.catalog.directory, name), able.site.config
     job = replacement.Replacement(run_all, socket, dump.databases, able.catalog.directory, allow_damaged)
     job.check()
@@ -280,7 +266,7 @@ def _load_safety_dump(
         job.estimate(dump.path.stat().st_size)
         return {"name": str(dump.path), "warnings": [*filter(None, [dump.shortcoming]), *job.warnings]}
     with job.begun():
-        with _working_copy(able, route, copy, config, tell):
+        with _working_copy(host, able, route, copy, config, tell):
             warnings = [*swap.finish(trial.SOCKET), *safety.load(dump, copy)]
             job.load(copy, tell)
         done = job.exchange(tell)
@@ -304,50 +290,44 @@ def _room_for_copy(able: recovery.Recovery, route: Route, config: str) -> room.D
 
 @contextlib.contextmanager
 def _working_copy(
-    able: recovery.Recovery, route: Route, copy: room.Disk, config: str, tell: Tell
+    host: Host, able: recovery.Recovery, route: Route, copy: room.Disk, config: str, tell: Tell
 ) -> Iterator[Replay]:
     backup = able.catalog.directory / route.backup.name
     tell(f"Opening a working copy of backup {backup.name} ({route.backup.origin})")
-    replaying = staging.replayed(__salt__["cmd.run_all"], backup, route, copy, config, tell, transfer.OPTIONS)
+    replaying = staging.replayed(host.run_all, backup, route, copy, config, tell, transfer.OPTIONS)
     with files.scratch(copy.path), replaying as replay:
         yield replay
         # Its data is of no further use, and a clean shutdown takes time.
         trial.discard()
 
 
-def _admission(socket: str, allow_damaged: bool) -> admission.Admission:
-    document = __salt__["hadb.document"]()
-    target, vips = access.wanted(document["database"], __pillar__), document["vips"].values()
-    return admission.Admission(
-        __salt__["cmd.run_all"], socket, target, [one["address"] for one in vips], allow_damaged
-    )
+def _admission(host: Host, socket: str, allow_damaged: bool) -> admission.Admission:
+    document = host.document()
+    target, vips = access.wanted(document["database"], host.pillar), document["vips"].values()
+    return admission.Admission(host.run_all, socket, target, [one["address"] for one in vips], allow_damaged)
 
 
-def _of_the_pillar(socket: str) -> list[str]:
+def _of_the_pillar(host: Host, socket: str) -> list[str]:
     """Return the pillar's accounts as SQL names them."""
-    return [
-        one.sql
-        for one in db_contents.accounts(__salt__["cmd.run_all"], socket, trial.flavour())
-        if one.is_marked
-    ]
+    return [one.sql for one in db_contents.accounts(host.run_all, socket, trial.flavour()) if one.is_marked]
 
 
-def _settle(socket: str, test: bool) -> None:
+def _settle(host: Host, socket: str, test: bool) -> None:
     """Refuse where the server does not run; take the turn, and finish what an interrupted restore has left."""
-    if not __salt__["dbinstance.ping"](socket):
+    if not server_ops.ping(host, socket):
         raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
     if not test:
         turn.take(Path(settings.LOCK), within=0)
         swap.finish(socket)
 
 
-def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
+def _server(host: Host, datadir: str, mount_point: str, socket: str) -> exchange.Server:
     if db_datadir.is_mount_point(datadir, mount_point):
         raise Refused(
             f"the data directory {datadir} is the mount point, which cannot be exchanged in one step",
             "restore its databases one by one: `salt-run hadb.restore database=nova`",
         )
-    if not __salt__["dbinstance.place"](datadir, mount_point)["mounted"]:
+    if not server_ops.place(host, datadir, mount_point)["mounted"]:
         raise Refused(
             f"{mount_point} is not mounted on this node", "call this on the node that has the volume"
         )
@@ -356,8 +336,8 @@ def _server(datadir: str, mount_point: str, socket: str) -> exchange.Server:
     return server
 
 
-def _recovery(directory: str, datadir: str, test: bool) -> recovery.Recovery:
-    run_all = __salt__["cmd.run_all"]
+def _recovery(host: Host, directory: str, datadir: str, test: bool) -> recovery.Recovery:
+    run_all = host.run_all
     if test:
         return recovery.of(run_all, directory, datadir, note=False)
     turn.take(Path(settings.LOCK), within=0)
@@ -372,9 +352,9 @@ def _recovery(directory: str, datadir: str, test: bool) -> recovery.Recovery:
     return able
 
 
-def _tables(socket: str) -> dict[str, list[str]] | None:
+def _tables(host: Host, socket: str) -> dict[str, list[str]] | None:
     """Return the tables of the site's databases, ``None`` where no server answers."""
-    return trial.tables(__salt__["cmd.run_all"], socket) if __salt__["dbinstance.ping"](socket) else None
+    return trial.tables(host.run_all, socket) if server_ops.ping(host, socket) else None
 
 
 def _consent(tables: dict[str, list[str]] | None, replace: bool, test: bool) -> list[str]:
