@@ -12,10 +12,9 @@ from hadb_core.backup.restore import catching_up, staging
 from hadb_core.backup.routes.recovery import Recovery
 from hadb_core.backup.routes.route import Route
 from hadb_core.backup.servers import trial
-from hadb_core.backup.servers.connection import Connection, qualified
+from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.backup.store import binlog, loads, omissions, progress, room
 from hadb_core.backup.tables import census, hold, kept, latecomers, row_events, single, swap, transfer
-from hadb_core.backup.tables.definitions import Table
 from hadb_core.database.db_sql import identifier
 from hadb_core.effects import db_client, unfinished
 from hadb_core.effects.unfinished import WORK
@@ -94,7 +93,7 @@ class Replacement:
         except (HadbError, OSError) as error:
             raise self._failure(error) from None
 
-    def load(self, copy: room.Disk, tell: progress.Tell, damaged: Sequence[Table] = ()) -> None:
+    def load(self, copy: room.Disk, tell: progress.Tell, damaged: Sequence[tuple[str, str]] = ()) -> None:
         """Load the databases of the trial server in ``copy`` beside the live ones, but no ``damaged`` table."""
         tell(f"Loading {self._names} beside the live tables")
         schemas = {name: hold.sorting_last(self._databases, at) for at, name in enumerate(self._databases, 1)}
@@ -146,7 +145,9 @@ class Replacement:
                 if wait == _WAITS[-1]:
                     raise Refused(
                         f"its tables were in use for {wait} s; the likeliest sessions first: "
-                        + hold.clients(self._live, {*self._databases, *(child[0] for child in children)}),
+                        + hold.clients(
+                            self._live, {*self._databases, *(child.database for child in children)}
+                        ),
                         "let that end, or KILL the session; then run this again",
                     ) from None
                 time.sleep(_PAUSE)
@@ -173,10 +174,10 @@ class Replacement:
         route = catching_up.further(self._run_all, able, route, until)
         self._following = able, route, until
         schemas, leaving = self._new[0].schemas, [key for one in self._new for key in one.leaving]
-        cascading = {key.parent for key in leaving if key.cascades and key.parent[0] not in schemas}
+        cascading = {key.parent for key in leaving if key.cascades and key.parent.database not in schemas}
 
         def is_wanted(table: Table) -> bool:
-            return table in cascading or (schemas.get(table[0]), table[1]) in self._filled
+            return table in cascading or (schemas.get(table.database), table.name) in self._filled
 
         events = (event for segment in route.segments for event in row_events.read(segment, is_wanted))
         head = binlog.head(route.segments[-1].path) if route.segments else b""
@@ -189,29 +190,33 @@ class Replacement:
     def _refuse_overtaken(self) -> None:
         """Raise where a commit has got past the hold, as under a FLUSH TABLES WITH READ LOCK at that moment."""
         if self._following and (late := next(self._late_rows()[1], None)):
-            raise HadbError(f"a last commit to {qualified(*late.table)} is only in the old tables")
+            raise HadbError(f"a last commit to {late.table.sql} is only in the old tables")
 
     def _refuse_orphans(self, plan: swap.Plan) -> None:
         """Raise Refused where a foreign key across databases would have rows without their parent."""
-        new = {(one.database, table): (one.schema, table) for one in plan.new for table in one.tables}
-        leaving = [key for one in plan.new for key in one.leaving if key.parent[0] not in self._databases]
+        new = {
+            Table(one.database, table): Table(one.schema, table) for one in plan.new for table in one.tables
+        }
+        leaving = [
+            key for one in plan.new for key in one.leaving if key.parent.database not in self._databases
+        ]
         orphaned = {}
         for key in (*plan.entering, *leaving):
             child, parent = new.get(key.child, key.child), new.get(key.parent, key.parent)
             pairs = list(zip(map(identifier, key.columns), map(identifier, key.referenced), strict=True))
             conditions = [f"child.{own} IS NOT NULL" for own, _ in pairs]
-            is_gone = key.parent[0] in self._databases and key.parent not in new
-            if not is_gone and parent[1] in self._live.tables(parent[0]):
+            is_gone = key.parent.database in self._databases and key.parent not in new
+            if not is_gone and parent.name in self._live.tables(parent.database):
                 same = " AND ".join(f"parent.{other} = child.{own}" for own, other in pairs)
-                conditions.append(f"NOT EXISTS (SELECT 1 FROM {qualified(*parent)} AS parent WHERE {same})")
-            asked = f"SELECT COUNT(*) FROM {qualified(*child)} AS child WHERE {' AND '.join(conditions)}"
+                conditions.append(f"NOT EXISTS (SELECT 1 FROM {parent.sql} AS parent WHERE {same})")
+            asked = f"SELECT COUNT(*) FROM {child.sql} AS child WHERE {' AND '.join(conditions)}"
             if count := int(self._live.column(asked)[0]):
-                orphaned[f"{count} of {qualified(*key.child)} in {qualified(*key.parent)}"] = key
+                orphaned[f"{count} of {key.child.sql} in {key.parent.sql}"] = key
         found = f"rows would have no parent: {first_few(list(orphaned))}"
         if orphaned and not self._allow_damaged:
             linked = {
                 *self._databases,
-                *(one[0] for key in orphaned.values() for one in (key.child, key.parent)),
+                *(one.database for key in orphaned.values() for one in (key.child, key.parent)),
             }
             raise Refused(
                 found,

@@ -7,8 +7,7 @@ from pathlib import Path
 
 from hadb_core.backup.save import copying
 from hadb_core.backup.servers import trial
-from hadb_core.backup.servers.connection import Connection
-from hadb_core.backup.servers.trial import Table
+from hadb_core.backup.servers.connection import Connection, Table
 from hadb_core.backup.store import manifest
 from hadb_core.backup.tables import kept
 from hadb_core.effects import db_client

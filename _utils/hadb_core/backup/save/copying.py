@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 from hadb_core import files
 from hadb_core.backup.save import strays, table_files
 from hadb_core.backup.servers import hot_copy, trial
+from hadb_core.backup.servers.connection import Table
 from hadb_core.backup.servers.replay import Replay
-from hadb_core.backup.servers.trial import Table
 from hadb_core.backup.store import binlog, continuity, instance, progress, room, share, timelines
 from hadb_core.backup.store.settings import Settings
 from hadb_core.database import db_server, db_sql
@@ -134,9 +134,7 @@ class Copying:
         # Such a statement would be replayed without the table's rows.
         _refuse_changed(named_in(segments, "ALTER|RENAME", lacking))
         archive = self._catalog.directory / later.instance.timeline.name
-        replay = Replay(
-            self._run_all, self._target, archive, self._tell, timelines.Backup("", "", None, 0, {})
-        )
+        replay = Replay(self._run_all, self._target, archive, self._tell)
         try:
             replay.apply(segments)
         except HadbError as error:

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from hadb_core import untrusted
 from hadb_core.backup.servers import trial
-from hadb_core.backup.servers.trial import Table
+from hadb_core.backup.servers.connection import Table
 from hadb_core.backup.store import omissions, room
 from hadb_core.database import db_facts, db_server, db_sql
 from hadb_core.database.db_backup_guard import BLOCKED

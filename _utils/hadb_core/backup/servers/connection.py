@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from hadb_core.database import db_sql
 from hadb_core.effects.db_session import DbSession
@@ -33,6 +34,18 @@ _PASSING = re.compile(
 )
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"0": "\0", "n": "\n", "t": "\t"}
+
+
+class Table(NamedTuple):
+    """A table or a view."""
+
+    database: str
+    name: str
+
+    @property
+    def sql(self) -> str:
+        """Its name in a statement."""
+        return qualified(*self)
 
 
 class Connection(DbSession):

@@ -67,13 +67,18 @@ class Replay:
     archive
         Where the volume's binlogs are archived. One may be purged from the volume before its turn has come.
     backup
-        What it is a copy of. The rows of its damaged tables are not replayed.
+        What it is a copy of, unless it is only becoming a backup. The rows of its damaged tables are not replayed.
     """
 
     def __init__(
-        self, run_all: RunAll, copy: room.Disk, archive: Path, tell: progress.Tell, backup: Backup
+        self,
+        run_all: RunAll,
+        copy: room.Disk,
+        archive: Path,
+        tell: progress.Tell,
+        backup: Backup | None = None,
     ) -> None:
-        self._backup = backup
+        self._backup_name, self._damaged = (backup.name, backup.damaged()) if backup else ("", [])
         self._run_all, self._copy, self._archive, self._tell = run_all, copy, archive, tell
         self._sql = _DIALECTS[trial.flavour()]
         self._relay_log = copy.path / f"{self._sql.relay_log}.000001"
@@ -117,7 +122,7 @@ class Replay:
         self._execute(f"{sql.change} {sql.host} = 'none' {sql.channel}; FLUSH RELAY LOGS {sql.channel}")
 
     def _play_around_damage(self, segment: Segment, meter: progress.Meter) -> None:
-        damaged = self._backup.damaged()
+        damaged = self._damaged
         # The filter would also skip a DROP or RENAME that names sound tables beside a damaged one.
         for piece, has_rows in list(binlog.pieces(segment)) if damaged else [(segment, False)]:
             if damaged:
@@ -229,7 +234,7 @@ class Replay:
         before = [*map(self._located, self._applied), segment._replace(end=failed.start)]
         return Refused(
             f"the replay fails at {commits.described(failed, statements)}: {error}",
-            commits.way_before(before, self._backup.name),
+            commits.way_before(before, self._backup_name),
         )
 
     def _execute(self, sql: str) -> None:

@@ -9,10 +9,9 @@ import re
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 from hadb_core import files, untrusted
-from hadb_core.backup.servers.connection import qualified
+from hadb_core.backup.servers.connection import Table
 from hadb_core.backup.store import manifest
 from hadb_core.database import db_config, db_paths, db_server, db_trial
 from hadb_core.effects import db_client
@@ -124,18 +123,6 @@ _REDO = {"mariadb": "--innodb-log-file-size", "mysql": "--innodb-redo-log-capaci
 
 # A replay keeps this mode, whatever the binlog says of the session. With it a strict MariaDB would fail the statement.
 _NO_DIRECTORIES = "SET GLOBAL sql_mode = CONCAT_WS(',', NULLIF(@@GLOBAL.sql_mode, ''), 'NO_DIR_IN_CREATE');\n"
-
-
-class Table(NamedTuple):
-    """A table or a view."""
-
-    database: str
-    name: str
-
-    @property
-    def sql(self) -> str:
-        """Its name in a statement."""
-        return qualified(*self)
 
 
 def flavour() -> str:

@@ -10,11 +10,8 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from hadb_core.backup.servers.connection import DEFAULTS, Connection, qualified
+from hadb_core.backup.servers.connection import DEFAULTS, Connection, Table, qualified
 from hadb_core.database.db_sql import identifier, text
-
-Table = tuple[str, str]
-"""A database and a name."""
 
 ROUTINES = ("FUNCTION", "PROCEDURE", "PACKAGE", "PACKAGE BODY")
 _NAMES_A_SEQUENCE = re.compile(r"\b(nextval|lastval|setval)\(`")
@@ -50,11 +47,11 @@ class ForeignKey(NamedTuple):
 
 def of_key(server: Connection, key: ForeignKey) -> Definition:
     """Return a foreign key as statements."""
-    alter, name = f"ALTER TABLE {qualified(*key.child)}", identifier(key.name)
+    alter, name = f"ALTER TABLE {key.child.sql}", identifier(key.name)
     own, other = (", ".join(map(identifier, names)) for names in (key.columns, key.referenced))
-    add = f"{alter} ADD CONSTRAINT {name} FOREIGN KEY ({own}) REFERENCES {qualified(*key.parent)} ({other})"
+    add = f"{alter} ADD CONSTRAINT {name} FOREIGN KEY ({own}) REFERENCES {key.parent.sql} ({other})"
     indexes: dict[str, list[str]] = {}
-    for _, non_unique, index, _, column, *_ in server.rows(f"SHOW INDEX FROM {qualified(*key.child)}"):
+    for _, non_unique, index, _, column, *_ in server.rows(f"SHOW INDEX FROM {key.child.sql}"):
         if non_unique == "1":
             indexes.setdefault(identifier(index), []).append(column)
     # An index that the server has made for the key would be built again under another name, unless it was renamed.
@@ -97,7 +94,7 @@ def foreign_keys(server: Connection, database: str = "") -> list[ForeignKey]:
         place = schema, table, name
         if database in ("", schema) and place in rules:
             key = keys.get(
-                place, ForeignKey(name, (schema, table), (), (parent[0], parent[1]), (), rules[place])
+                place, ForeignKey(name, Table(schema, table), (), Table(*parent), (), rules[place])
             )
             keys[place] = key._replace(
                 columns=(*key.columns, column), referenced=(*key.referenced, referenced)
@@ -111,8 +108,8 @@ def attachments(
     """Return the attachments of a database's tables by table; ``leaving`` has the foreign keys among them."""
     found: dict[str, list[Definition]] = {}
     for key in leaving:
-        if key.child[0] == database:
-            found.setdefault(key.child[1], []).append(of_key(server, key))
+        if key.child.database == database:
+            found.setdefault(key.child.name, []).append(of_key(server, key))
     # Only MariaDB has sequences. It shows a default that is a string with its quotes.
     columns = "TABLE_NAME, COLUMN_NAME, COLUMN_DEFAULT"
     calls = "COLUMN_DEFAULT LIKE '%val(`%' AND COLUMN_DEFAULT NOT LIKE '''%'"

@@ -12,8 +12,7 @@ import contextlib
 import time
 from collections.abc import Collection, Iterator, Sequence
 
-from hadb_core.backup.servers.connection import Connection, qualified
-from hadb_core.backup.tables.definitions import Table
+from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.database.db_sql import identifier, text
 from hadb_core.effects.unfinished import WORK
 from hadb_core.errors import CommandFailed, HadbError

@@ -16,7 +16,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from hadb_core.backup.servers.connection import Connection, qualified
+from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.backup.store import room, timelines
 from hadb_core.backup.tables.definitions import Definition, ForeignKey
 from hadb_core.database.db_sql import LONGEST_IDENTIFIER, identifier
@@ -75,7 +75,8 @@ def loaded(stored: Mapping[str, Any]) -> Record:
 def foreign_keys(stored: Sequence[Sequence[Any]]) -> list[ForeignKey]:
     """Return foreign keys that have been JSON."""
     return [
-        ForeignKey._make(tuple(part) if isinstance(part, list) else part for part in one) for one in stored
+        ForeignKey(name, Table(*child), tuple(columns), Table(*parent), tuple(referenced), rules)
+        for name, child, columns, parent, referenced, rules in stored
     ]
 
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator
 
-from hadb_core.backup.servers.connection import qualified
+from hadb_core.backup.servers.connection import Table
 from hadb_core.backup.tables import hold
-from hadb_core.backup.tables.definitions import Table
 from hadb_core.backup.tables.row_events import Query, Rows
 from hadb_core.effects.unfinished import WORK
 from hadb_core.errors import Refused
@@ -48,9 +47,7 @@ def rows(
             yield event
         elif isinstance(event, Rows):
             if not event.only_inserts:
-                raise Refused(
-                    f"a client has changed {qualified(*event.table)}, whose foreign key cascades", _AGAIN
-                )
+                raise Refused(f"a client has changed {event.table.sql}, whose foreign key cascades", _AGAIN)
         elif event.text.startswith(hold.beginning(databases)):
             return
         elif (

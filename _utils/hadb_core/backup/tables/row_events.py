@@ -12,10 +12,9 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from hadb_core.backup.servers.connection import Connection
+from hadb_core.backup.servers.connection import Connection, Table
 from hadb_core.backup.store import binlog, room
 from hadb_core.backup.store.binlog import Segment
-from hadb_core.backup.tables.definitions import Table
 from hadb_core.errors import HadbError
 
 _TABLE_MAP, _COMPRESSED_TRANSACTION = 19, 40
@@ -93,7 +92,7 @@ class Writer:
         Raises CommandFailed, and ``room.Full`` before the volume is.
         """
         for _, runs in itertools.groupby(
-            _runs(events), lambda run: engines[schemas[run[0].table[0]], run[0].table[1]]
+            _runs(events), lambda run: engines[Table(schemas[run[0].table.database], run[0].table.name)]
         ):
             batch: list[str] = []
             size = 0
@@ -154,7 +153,7 @@ def _flags(event: Rows) -> int:
 def _names(table_map: bytes) -> tuple[Table, bytes]:
     """Return a map's table, and what follows the name of its database. Each name has a length and ends with NUL."""
     database, rest = table_map[9 : 9 + table_map[8]], table_map[10 + table_map[8] :]
-    return (database.decode(), rest[1 : 1 + rest[0]].decode()), rest
+    return Table(database.decode(), rest[1 : 1 + rest[0]].decode()), rest
 
 
 def _binlog(events: bytes) -> str:

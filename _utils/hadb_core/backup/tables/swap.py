@@ -14,9 +14,9 @@ import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from hadb_core.backup.servers.connection import Connection, qualified
+from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.backup.tables import definitions, hold, kept
-from hadb_core.backup.tables.definitions import ForeignKey, Table
+from hadb_core.backup.tables.definitions import ForeignKey
 from hadb_core.backup.tables.kept import Record
 from hadb_core.database.db_sql import identifier
 from hadb_core.effects.unfinished import STAGES, WORK
@@ -79,7 +79,7 @@ def planned(
             tables[database],
             definitions.of_database(server, database) if database in existing else [],
             {},
-            [key for key in leaving if key.child[0] == database],
+            [key for key in leaving if key.child.database == database],
             # Those of a backup may have been revoked since.
             [
                 one.create
@@ -93,8 +93,8 @@ def planned(
     return Plan(
         old,
         new,
-        [(one, table) for one in schemas for table in definitions.attachments(server, one, leaving)],
-        [key for key in keys if key.child[0] not in schemas and key.parent[0] in schemas],
+        [Table(one, table) for one in schemas for table in definitions.attachments(server, one, leaving)],
+        [key for key in keys if key.child.database not in schemas and key.parent.database in schemas],
         [
             *(one.create for some in grants.values() for one in some),
             *(grant for one in new for grant in one.grants),
@@ -116,22 +116,22 @@ def prepare(server: Connection, plan: Plan) -> list[str]:
     for record in plan.old:
         server.rows(f"CREATE DATABASE IF NOT EXISTS {identifier(record.schema)}")
         for table in record.tables:
-            here = record.database, table
-            renames.append(_rename(here, _parked(here) if here in plan.parked else (record.schema, table)))
+            here, aside = Table(record.database, table), Table(record.schema, table)
+            renames.append(_rename(here, _parked(here) if here in plan.parked else aside))
     for record in plan.new:
         database, there = record.database, server.tables(record.database)
         if record.options is not None:
             server.rows(f"CREATE DATABASE IF NOT EXISTS {identifier(database)} {record.options}")
         for table in record.tables:
-            here = database, table
+            here = Table(database, table)
             if there.get(table) == "VIEW":
-                renames.append(_rename(here, _parked((database, f"view {table}"))))
+                renames.append(_rename(here, _parked(Table(database, f"view {table}"))))
             elif table not in there:
                 # InnoDB may remember a table whose files were lost, and a replica or a replay still has it.
-                server.rows(f"DROP TABLE IF EXISTS {qualified(*here)}")
+                server.rows(f"DROP TABLE IF EXISTS {here.sql}")
             if here not in late:
-                renames.append(_rename((record.schema, table), here))
-    return [*renames, _rename((WORK, _PREPARED), (WORK, _EXCHANGED))]
+                renames.append(_rename(Table(record.schema, table), here))
+    return [*renames, _next_stage(_PREPARED, _EXCHANGED)]
 
 
 def set_aside(server: Connection, schemas: Mapping[str, str]) -> list[Record]:
@@ -181,7 +181,7 @@ def _stored(server: Connection, stage: str) -> Plan:
     return Plan(
         [*map(kept.loaded, said["old"])],
         [*map(kept.loaded, said["new"])],
-        [(database, table) for database, table in said["parked"]],
+        [Table(*one) for one in said["parked"]],
         kept.foreign_keys(said["entering"]),
         said["grants"],
     )
@@ -189,30 +189,33 @@ def _stored(server: Connection, stage: str) -> Plan:
 
 def _detach(server: Connection, plan: Plan) -> None:
     """Record the attachments of the parked old tables and take them off, and park the new tables instead."""
-    moving = {*map(_parked, plan.parked)} | {(one.schema, table) for one in plan.old for table in one.tables}
+    moving = {*map(_parked, plan.parked)} | {
+        Table(one.schema, table) for one in plan.old for table in one.tables
+    }
     for record in plan.old:
-        parked = [one for one in plan.parked if one[0] == record.database]
+        parked = [one for one in plan.parked if one.database == record.database]
         found = _attachments(server, parked, moving)
         kept.write(server, record._replace(attachments=found))
         definitions.drop(server, (one for some in found.values() for one in some))
     schemas = plan.old[0].schemas
-    renames = [_rename(_parked(one), (schemas[one[0]], one[1])) for one in plan.parked]
+    renames = [_rename(_parked(one), Table(schemas[one.database], one.name)) for one in plan.parked]
     renames += [
-        _rename((one.schema, table), _parked((one.database, table))) for one, table in plan.arriving_late()
+        _rename(Table(one.schema, table), _parked(Table(one.database, table)))
+        for one, table in plan.arriving_late()
     ]
     _advance(server, renames, _EXCHANGED, _DETACHED)
 
 
 def _attach(server: Connection, plan: Plan) -> list[str]:
     """Give the parked new tables their attachments and the routines that these call, and then their names."""
-    warnings, late = [], [(record.database, table) for record, table in plan.arriving_late()]
-    moving = {*map(_parked, late)} | {(one.database, table) for one in plan.new for table in one.tables}
+    warnings, late = [], [Table(record.database, table) for record, table in plan.arriving_late()]
+    moving = {*map(_parked, late)} | {Table(one.database, table) for one in plan.new for table in one.tables}
     for record in (one for one in plan.new if one.database in server.databases()):
         # A function may be older than the server's binlog.
         with server.raised("log_bin_trust_function_creators", 1):
             warnings += definitions.replace(server, record.database, record.objects, definitions.ROUTINES)
         # An earlier call may have put some on.
-        found = _attachments(server, [one for one in late if one[0] == record.database], moving)
+        found = _attachments(server, [one for one in late if one.database == record.database], moving)
         definitions.drop(server, (one for some in found.values() for one in some))
         for table in record.tables:
             warnings += definitions.create(server, record.database, record.attachments.get(table, ()))
@@ -222,22 +225,22 @@ def _attach(server: Connection, plan: Plan) -> list[str]:
         server.rejection(grant)
     for key in plan.entering:
         parent = _parked(key.parent) if key.parent in late else key.parent
-        if key.child[1] in server.tables(key.child[0]):
+        if key.child.name in server.tables(key.child.database):
             turned = definitions.of_key(server, key._replace(parent=parent))
             # It has followed the old table, unless an earlier call has dropped it.
             server.rejection(turned.drop)
-            warnings += definitions.create(server, key.child[0], [turned])
+            warnings += definitions.create(server, key.child.database, [turned])
     renames, there = [], {one.database: server.tables(one.database) for one in plan.new}
-    for database, table in late:
-        if there[database].get(table, "VIEW") != "VIEW":
-            aside = plan.old[0].schemas[database], _parked((database, table))[1]
-            renames.append(_rename((database, table), aside))
-            warnings.append(
-                f"a client has created {qualified(database, table)} meanwhile; it is {qualified(*aside)} now"
-            )
-        renames.append(_rename(_parked((database, table)), (database, table)))
+    for arriving in late:
+        if there[arriving.database].get(arriving.name, "VIEW") != "VIEW":
+            aside = Table(plan.old[0].schemas[arriving.database], _parked(arriving).name)
+            renames.append(_rename(arriving, aside))
+            warnings.append(f"a client has created {arriving.sql} meanwhile; it is {aside.sql} now")
+        renames.append(_rename(_parked(arriving), arriving))
     # With its record the new set ends, and is not offered for an undo any more.
-    renames += [_rename((one.schema, kept.RECORD), (WORK, str(at))) for at, one in enumerate(plan.new)]
+    renames += [
+        _rename(Table(one.schema, kept.RECORD), Table(WORK, str(at))) for at, one in enumerate(plan.new)
+    ]
     _advance(server, renames, _DETACHED, _ATTACHED)
     return warnings
 
@@ -272,10 +275,10 @@ def _attachments(
     """Return those of some parked tables of one database, by the tables' own names."""
     if not tables:
         return {}
-    database = tables[0][0]
+    database = tables[0].database
     leaving = [key for key in definitions.foreign_keys(server, database) if key.parent not in moving]
     found = definitions.attachments(server, database, leaving)
-    return {one[1]: found[_parked(one)[1]] for one in tables if _parked(one)[1] in found}
+    return {one.name: found[_parked(one).name] for one in tables if _parked(one).name in found}
 
 
 def _drop_empty(server: Connection, databases: Sequence[str]) -> None:
@@ -286,13 +289,17 @@ def _drop_empty(server: Connection, databases: Sequence[str]) -> None:
 
 
 def _advance(server: Connection, renames: Sequence[str], stage: str, following: str) -> None:
-    server.rows(f"RENAME TABLE {', '.join([*renames, _rename((WORK, stage), (WORK, following))])}")
+    server.rows(f"RENAME TABLE {', '.join([*renames, _next_stage(stage, following)])}")
+
+
+def _next_stage(stage: str, following: str) -> str:
+    return _rename(Table(WORK, stage), Table(WORK, following))
 
 
 def _parked(table: Table) -> Table:
     """Return where a table is parked. That is the same on every server, since its triggers' text has this name."""
-    return table[0], _PARKED + hashlib.sha256(table[1].encode()).hexdigest()[:16]
+    return Table(table.database, _PARKED + hashlib.sha256(table.name.encode()).hexdigest()[:16])
 
 
 def _rename(old: Table, new: Table) -> str:
-    return f"{qualified(*old)} TO {qualified(*new)}"
+    return f"{old.sql} TO {new.sql}"

@@ -5,15 +5,15 @@ The trial server inserts each table into an empty twin, and its binlog of that g
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from hadb_core.backup.servers import trial
-from hadb_core.backup.servers.connection import Connection, qualified
+from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.backup.store import binlog, progress, room
-from hadb_core.backup.tables import definitions, kept, row_events
-from hadb_core.backup.tables.definitions import Table
+from hadb_core.backup.tables import creation, definitions, kept, row_events
+from hadb_core.backup.tables.creation import RESTORE_EVERYTHING, TWINS
 from hadb_core.database.db_sql import identifier, text
 from hadb_core.errors import Refused
 from hadb_core.findings import first_few
@@ -38,14 +38,6 @@ OPTIONS = (
 UNLOGGED = "SET sql_log_bin = 0"
 # Their rows are elsewhere, or end with the server.
 _WITHOUT_ROWS = ("MEMORY", "BLACKHOLE", "MRG_MYISAM", "FEDERATED", "CONNECT", "SPIDER", "SPHINX", "OQGRAPH")
-_TWINS = "hadb_twins"
-# SHOW CREATE TABLE has six digits of a FLOAT, and a question mark for a character of four bytes or a byte that is none.
-_SHOWN_INEXACTLY = (
-    "(DATA_TYPE = 'float' AND COLUMN_DEFAULT REGEXP '^-?[0-9.]+(e[-+]?[0-9]+)?$'"
-    " OR DATA_TYPE REGEXP 'char|binary' AND ASCII(COLUMN_DEFAULT) = 39 AND COLUMN_DEFAULT LIKE '%?%'"
-    " OR DATA_TYPE IN ('enum', 'set') AND COLUMN_TYPE LIKE '%?%')"
-)
-_WHOLE = "restore everything, without `database`, which copies the tables' files"
 _PERIOD = ("ROW START", "ROW END")
 
 
@@ -78,16 +70,16 @@ def copy(
     meter = progress.Meter(
         tell, "Loading", sum(room.length(one) for one in place.path.glob("@*hadb_restore_*"))
     )
-    source.rows(f"CREATE DATABASE {_TWINS}")
+    source.rows(f"CREATE DATABASE {TWINS}")
     for record in records:
         live.rows(f"CREATE DATABASE IF NOT EXISTS {identifier(record.schema)}")
         kept.write(live, record)
     log, keys = _Log(place.path), definitions.foreign_keys(source)
     for one in tables:
         schema, name = one.table
-        create = _creation(source, one.table, keys)
+        create = creation.statements(source, one.table, keys)
         live.rows(f"USE {identifier(schema)};\n{create}")
-        if clauses := ", ".join(_exact_defaults(source, one)):
+        if clauses := ", ".join(creation.exact_defaults(source, one.table, one.shown_as)):
             live.rows(f"ALTER TABLE {identifier(name)} {clauses}")
         if not one.insert:
             continue
@@ -96,13 +88,11 @@ def copy(
             logged = (
                 f"SET sql_log_bin = 1, time_zone = DEFAULT;\n{one.insert};\n{UNLOGGED}, time_zone = '+00:00'"
             )
-            source.rows(f"USE {_TWINS};\n{create};\n{logged};\nDROP TABLE {identifier(name)}")
+            source.rows(f"USE {TWINS};\n{create};\n{logged};\nDROP TABLE {identifier(name)}")
         for segment in log.new_segments():
-            events = row_events.read(segment, lambda table: table[0] == _TWINS)
+            events = row_events.read(segment, lambda table: table.database == TWINS)
             rows = (event for event in events if isinstance(event, row_events.Rows))
-            writer.write(
-                binlog.head(segment.path), rows, {_TWINS: schema}, {one.table: one.engine}, meter.add
-            )
+            writer.write(binlog.head(segment.path), rows, {TWINS: schema}, {one.table: one.engine}, meter.add)
     filled = [one for one in tables if one.insert]
     _refuse_different(source, live, filled)
     return {one.table: one.engine for one in filled}
@@ -154,70 +144,19 @@ def _sources(source: Connection, record: kept.Record) -> Iterator[_Source]:
         values = ", ".join(f"COALESCE(CRC32(CAST({name} AS BINARY)), '')" for name in stored)
         digest = f"SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', {values}))) FROM {original}{history}"
         has_rows = engine.upper() not in _WITHOUT_ROWS
-        yield _Source((record.schema, table), shown_as, engine, insert if has_rows else "", digest)
-
-
-def _creation(source: Connection, table: Table, keys: Sequence[definitions.ForeignKey]) -> str:
-    """Return the statements that create a table in the session's database."""
-    shown = source.rows(f"USE {identifier(table[0])};\nSHOW CREATE TABLE {identifier(table[1])}")[0][1]
-    for key in (one for one in keys if one.child == table):
-        # MariaDB 10.11 does not double a backquote in a column that a foreign key refers to.
-        raw = ", ".join(f"`{column}`" for column in key.referenced)
-        shown = shown.replace(f"` ({raw})", f"` ({', '.join(map(identifier, key.referenced))})")
-    # Not as text: at a quote that does not close, the client would wait for ever.
-    written = shown.encode(errors="surrogateescape").hex()
-    return f"SET @creation = X'{written}';\nPREPARE creation FROM @creation;\nEXECUTE creation"
-
-
-def _exact_defaults(source: Connection, one: _Source) -> Iterator[str]:
-    """Yield the clauses that mend what a table's CREATE has wrong. Raises Refused for the member of an ENUM or SET."""
-    schema, name = map(text, one.table)
-    for column, data_type, column_type in source.rows(
-        "SELECT COLUMN_NAME, DATA_TYPE, COLUMN_TYPE FROM information_schema.COLUMNS"
-        f" WHERE TABLE_SCHEMA = {schema} AND TABLE_NAME = {name} AND {_SHOWN_INEXACTLY}"
-    ):
-        column, table = identifier(column), qualified(*one.table)
-        if data_type == "float":
-            # The probe would round it. Of a NOT NULL column only a table with a row tells.
-            asked = f"SELECT DEFAULT({column}) + 0E0 FROM (SELECT 1) AS one LEFT JOIN {table} ON TRUE LIMIT 1"
-            yield from (
-                f"ALTER {column} SET DEFAULT {value}" for value in source.column(asked) if value != "NULL"
-            )
-        elif data_type in ("enum", "set"):
-            members = (
-                at + 1 if data_type == "enum" else 1 << at for at in range(column_type.count("','") + 1)
-            )
-            if (
-                max("".join(_probe(source, table, column, members, "CONVERT(value USING utf8mb4)")))
-                > "\uffff"
-            ):
-                raise Refused(
-                    f"the server cannot show the members of {one.shown_as}.{column} as they are", _WHOLE
-                )
-        else:
-            yield f"ALTER {column} SET DEFAULT X'{_probe(source, table, column, ['DEFAULT'], 'HEX(value)')[0]}'"
-
-
-def _probe(source: Connection, table: str, column: str, values: Iterable[object], reading: str) -> list[str]:
-    """Return how some values read in a column like that of a table."""
-    probe = f"{_TWINS}.hadb_probe"
-    return source.column(
-        f"CREATE TEMPORARY TABLE {probe} SELECT {column} AS value FROM {table} LIMIT 0;\n"
-        f"INSERT IGNORE INTO {probe} VALUES {', '.join(f'({value})' for value in values)};\n"
-        f"SELECT {reading} FROM {probe};\nDROP TEMPORARY TABLE {probe}"
-    )
+        yield _Source(Table(record.schema, table), shown_as, engine, insert if has_rows else "", digest)
 
 
 def _refuse_different(source: Connection, live: Connection, tables: Sequence[_Source]) -> None:
     if not tables:
         return
     for server in (source, live):
-        server.send(f"CHECKSUM TABLE {', '.join(qualified(*one.table) for one in tables)} EXTENDED")
+        server.send(f"CHECKSUM TABLE {', '.join(one.table.sql for one in tables)} EXTENDED")
     sums = zip(tables, source.answer(), live.answer(), strict=True)
     # Equal tables have other checksums where they have a virtual column, or one has MariaDB's old format of times.
     doubtful = [one for one, there, here in sums if here != there or here[1] == "NULL"]
     if other := [one.shown_as for one in doubtful if source.rows(one.digest) != live.rows(one.digest)]:
         raise Refused(
             f"{first_few(other)} would not have the values of the backup",
-            _WHOLE,
+            RESTORE_EVERYTHING,
         )
