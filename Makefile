@@ -49,7 +49,7 @@ test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; a
 
 OLD_PYTHON := $(shell test/old-python)
 
-faults: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, in shards of half an hour; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
+faults: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, 14.5 hours in shards; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
 	$(IMPORTS) $(PY) -m scenario.gate $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SHARDS),--shards '$(SHARDS)') $(if $(DRY_RUN),--dry-run)
 
 lint: style types ## ruff, ShellCheck, salt-lint, yamllint, types and the house rules

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -13,12 +13,8 @@ from bench.cases import OURS
 from bench.native import report as native
 from bench.peer.cases import FAST, FROZEN, KILLED, POWER, SWITCHOVER, TENFOLD
 from pages import filled, spread, table
-from scenario.chaos import chaos_record
 from scenario.gate import tries
-from scenario.gate.report import Report
-from scenario.gate.shards import SHARDS
 from scenario.verdict.invariants import OVER_BUDGET
-from scenario.verdict.verdicts import PASS
 
 from hadb_core.checks.table import CHECKS, By
 
@@ -58,7 +54,6 @@ def blocks() -> dict[tuple[str, str], str]:
         ("docs/performance.md", "cloud"): table(_OF_CLOUD, map(_of_cloud, cloud().values())),
         ("README.md", "peer"): table(("event", "hadb", *_OF_DOWNTIME[3:]), excerpt),
         ("docs/runbook.md", "codes"): table(("code", "severity", "node", "checked"), _codes()),
-        ("docs/reliability.md", "counts"): table(("suite", "result"), _counts()),
     }
 
 
@@ -116,33 +111,6 @@ def _downtimes() -> Iterator[Sequence[str]]:
 
 def _seconds(some: Sequence[float]) -> str:
     return spread(some, 1, " s")
-
-
-def _counts() -> Iterator[tuple[str, str]]:
-    yield "`make faults`", faults(tries.read())
-    runs = chaos_record.read(chaos_record.KEPT)
-    yield "`make chaos`", _chaos(runs[-1]) if runs else "No run is kept."
-
-
-def faults(tried: Sequence[tries.Try]) -> str:
-    """Return the counts of the release that was tried last. A version that has just begun has none."""
-    return Report([one.name for one in SHARDS], tried, product="", release=tried[-1].release).summary()
-
-
-def _chaos(run: chaos_record.Record) -> str:
-    """Return a run with its violations and its bound."""
-    tries = len(run.outcomes) + len(run.replayed)
-    bound = f" With 95 % confidence, at most {100 * run.bound:.3g} % of such steps fail." if run.bound else ""
-    return (
-        f"Seed {run.seed}, on {_versions(run.commits)} of {run.release}: {run.failures} violations in {tries} tries "
-        f"of {len(run.outcomes)} steps. A step that fails is tried again, and "
-        f"{run.number_of(PASS)} passed in the end.{bound}"
-    )
-
-
-def _versions(commits: Iterable[str]) -> str:
-    count = len(set(commits))
-    return "one version of the code" if count == 1 else f"{count} versions of the code"
 
 
 def main() -> None:

@@ -119,6 +119,8 @@ def test_every_figure_of_the_readme_is_in_the_table_that_it_links_to() -> None:
         f"{moves['boots']} servers through {len(moves['pauses'])} of them, and {moves['stuck'] or 'none'} got"
         in FIRST_SCREEN
     )
+    slow = manual_figures.cloud()["planned switchover, a cloud with kolla-ansible's pools"]
+    assert f"{len(slow['pauses'])} switchovers left {slow['stuck']} of {slow['boots']} stuck" in FIRST_SCREEN
     assert f"{len(cuts['pauses'])} power cuts left {cuts['stuck']} of {cuts['boots']} servers" in FIRST_SCREEN
 
 

@@ -119,13 +119,6 @@ def test_a_result_of_an_earlier_release_stays_until_there_is_another_and_does_no
     assert Report("ab", tries.read(file), "code1").problems() == ["no result yet: b"]
 
 
-def test_the_manual_counts_the_last_release_until_the_next_one_has_a_try():
-    tried = [replace(TRY, shard=name, release="0.9") for name in ("build", "storage")]
-    assert re.match(r"2 of \d+ shards have passed on 0\.9,", gate.manual_figures.faults(tried))
-    tried.append(replace(TRY, shard="build", release="0.10"))
-    assert re.match(r"1 of \d+ shards have passed on 0\.10,", gate.manual_figures.faults(tried))
-
-
 @pytest.mark.parametrize(("named", "problems"), [(9, 0), (8, 1)])
 def test_nine_causes_of_ten_must_be_named(named, problems):
     causes = ["was killed (signal 9)"] * named + ["nothing"]
