@@ -3,8 +3,11 @@
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+import hadb_look
 from hadb_core.ops import facts as facts_ops
 from hadb_core.ops import history, node, support_data, survey
+from hadb_core.orch import due
+from hadb_core.settings import Document
 from hadb_minion import host
 
 __virtualname__ = "hadb"
@@ -14,7 +17,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def document():
+def document() -> Document:
     """
     Return the effective settings: defaults, OS family and pillar merged, secrets hidden.
 
@@ -27,7 +30,31 @@ def document():
     return host(globals()).document()
 
 
-def faults():
+def look(
+    code: dict[str, str] | None = None, pillar: dict[str, Any] | None = None, saltenv: str | None = None
+) -> due.Look | list[str]:
+    """
+    Internal. Return all that ``hadb.orch`` asks of a node on which nothing is left to do. Nothing is changed.
+
+    code
+        As for ``hadb.version``.
+    pillar
+        As for ``hadb.facts``.
+    saltenv
+        That of the run. Nothing is predicted unless it is where this minion finds the formula by itself.
+
+    While other states run, the result is that of ``state.running``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' hadb.look
+    """
+    return hadb_look.look(globals(), code, pillar, saltenv)
+
+
+def faults() -> list[str]:
     """
     Return every validation error as a sentence with its path and what to do; empty means valid.
 

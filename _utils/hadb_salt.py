@@ -1,33 +1,21 @@
-"""What the runners share: the master's functions as orchestrations have them, and results that end ``salt-run`` with the right code."""
+"""What the runners share: checked arguments, and results that end ``salt-run`` with the right code."""
 
 import contextlib
 import functools
 import inspect
 import os
 import pwd
-import re
 import sys
-from collections.abc import Callable, Collection, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Collection, Mapping, MutableMapping
 from pathlib import Path
 from typing import Any
 
-import salt.loader
-import salt.minion
-
-import hadb_clusters
 import hadb_interrupts
 from hadb_core import arguments, files
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError, Refused
 
 Verb = Callable[..., dict[str, Any]]
-
-# What the master's loader says of a function of ours that it does not have.
-_FUNCTION = re.compile(r"hadb\w*\.\w+")
-_MIXED = Refused(
-    "this master's modules do not fit its runners, as in the middle of an upgrade",
-    "`salt-run saltutil.sync_all`, then run this again",
-)
 
 
 def failed(context: MutableMapping[str, Any], result: dict[str, Any], code: int = 1) -> dict[str, Any]:
@@ -59,7 +47,7 @@ def _is_for_a_person(opts: Mapping[str, Any], verb: str) -> bool:
     return opts.get("fun") == verb and (on_terminal or opts.get("output") == "hadb")
 
 
-def told(
+def runner_command(
     context: Callable[[], MutableMapping[str, Any]], unchecked: Collection[str] = ()
 ) -> Callable[[Verb], Verb]:
     """Return what makes a runner check its arguments, answer with hadb's own errors, also to Ctrl-C, and hold no turn after its end.
@@ -84,10 +72,6 @@ def told(
                 return failed(context(), end.result, end.code)
             except HadbError as error:
                 return failed(context(), {"error": str(error)})
-            except KeyError as error:
-                if not _FUNCTION.fullmatch(str(error.args[0])):
-                    raise
-                return failed(context(), {"error": str(_MIXED)})
 
         _show_any_names(answer)
         return answer
@@ -111,15 +95,6 @@ def _show_any_names(wrapper: Verb) -> None:
     vars(wrapper)["__signature__"] = signature.replace(parameters=[*signature.parameters.values(), others])
 
 
-@contextlib.contextmanager
-def closing(salts: Any) -> Iterator[Any]:
-    """Use one of Salt's clients and close it; 3008 complains of those that are not, 3006 cannot close them."""
-    try:
-        yield salts
-    finally:
-        getattr(salts, "destroy", lambda: None)()
-
-
 def refuse_unwritable(path: str | Path, instead: str) -> None:
     """Raise Refused where the user that the master runs as cannot make a file; ``instead`` is the argument that would do."""
     folder = files.nearest(Path(path).absolute().parent)
@@ -129,22 +104,3 @@ def refuse_unwritable(path: str | Path, instead: str) -> None:
             f"the Salt master runs as user {user}, who cannot write to {folder}",
             f"name a place that it can write to, such as `{instead}`",
         )
-
-
-def functions(opts: Mapping[str, Any], cluster: str | None = None) -> Any:
-    """Return the execution functions as orchestrations have them: the master as a minion, with its own pillar.
-
-    opts
-        The runner's ``__opts__``.
-    cluster
-        Which cluster they are to be about, see ``hadb_clusters``; default: that of the master's own pillar.
-    """
-    with closing(salt.minion.MasterMinion(dict(opts, file_client="local"))) as minion:
-        own = minion.opts
-    # MasterMinion drops a pillar that it is given; orchestrations compile theirs in the same way.
-    own["grains"] = salt.loader.grains(own)
-    own["pillar"] = hadb_clusters.compiled(own, opts["id"], own["grains"])
-    own["hadb_runner"] = True
-    if cluster:
-        own["pillar"]["hadb_cluster"] = str(cluster)
-    return salt.loader.minion_mods(own)

@@ -16,7 +16,7 @@ import salt.utils.event
 import salt.utils.platform
 
 import hadb_interrupts
-import hadb_salt
+import hadb_jobs
 from hadb_core.errors import Refused
 from hadb_core.orch import interruption, progress
 
@@ -66,7 +66,7 @@ def orchestrate(opts: Mapping[str, Any], sls: str, kwarg: dict[str, Any], minion
     # The process inherits the pipe, which so ends with it. Salt tells no pid.
     lifeline, inherited = os.pipe()
     runner_client = salt.runner.RunnerClient(opts)
-    with hadb_salt.closing(runner_client) as client, events(opts) as bus, os.fdopen(lifeline) as pipe:
+    with hadb_jobs.closing(runner_client) as client, events(opts) as bus, os.fdopen(lifeline) as pipe:
         with os.fdopen(inherited, "w"):
             job = hadb_interrupts.about_to_send(
                 interruption.Job(sls, list(minions), kwarg, is_on_master=True)

@@ -19,6 +19,8 @@ MINION = "minion"
 DIGEST = "digest"
 # Their code where no answer came.
 SILENT = "minion-silent"
+# Their code where the minion runs other code of hadb than the master.
+MODULES = "modules"
 
 DOWN, ERROR, WARNING = "down", "error", "warning"
 
@@ -104,6 +106,11 @@ def unreadable(node: str, step: str, topic: str, facts: Mapping[str, Any]) -> Fi
     return Finding(node, step, "", why if topic == MINION else f"{told}cannot be read: {why}", remedy)
 
 
+def has_other_code(facts: Mapping[str, Any]) -> bool:
+    """Return whether a node has told nothing because its minion runs other code of hadb than the master."""
+    return bool(facts.get(MINION, {}).get("code") == MODULES)
+
+
 def absent(nodes: Iterable[str], facts: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
     """Return one finding for each node that has told nothing: no answer came, or its function failed.
 
@@ -113,7 +120,7 @@ def absent(nodes: Iterable[str], facts: Mapping[str, Mapping[str, Any]]) -> list
         ``{node: {topic: ...}}``; why there are none stands under :data:`MINION`.
     """
     return [
-        unreadable(node, MINION, MINION, facts[node][MINION])
+        unreadable(node, MODULES if has_other_code(facts[node]) else MINION, MINION, facts[node][MINION])
         if MINION in facts.get(node, {})
         else no_answer(node)
         for node in nodes

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.orch import preflight, prerequisites, proofs
 
@@ -12,25 +12,30 @@ _BUILT = ("volume", "membership", "cluster", "fencing", "reservations", "sbd", "
 _PROOFS = (*_BUILT, "clients")
 TOPICS = tuple(dict.fromkeys((*_PREFLIGHT, *(topic for proof in _BUILT for topic in proofs.TOPICS[proof]))))
 """What to ask both nodes for; ``clients`` they add by themselves where the database runs."""
-QUESTIONS = ("corosync.authkey_fingerprint", "corosync.pending")
-"""What the steps ask that are never left out."""
 SLS = ("hadb.package.bmc", "hadb", "hadb.cluster", "hadb.cluster.start", "hadb.cluster.cib")
 """All that the steps would apply to the nodes."""
 
 
-def older(versions: Mapping[str, Mapping[str, Any]]) -> str:
-    """Return the first node that does not work with the master's own code, ``""`` where both do.
+class Look(TypedDict, total=False):
+    """What ``hadb.look`` returns.
 
-    versions
-        ``{node: what hadb.version returned there}``.
+    A minion with other code than the master's tells only ``release``, and that as ``""``. Where the database does not
+    run there are only ``facts`` besides: the steps that follow look at the rest when it is their turn.
     """
-    return next(
-        (
-            f"{node} has different modules than the master"
-            for node, version in versions.items()
-            if version["outdated"] or prerequisites.stale(node, version)
-        ),
-        "",
+
+    release: str
+    facts: Mapping[str, Any]
+    key_fingerprint: str | None
+    corosync_pending: Mapping[str, Any]
+    states: Any
+
+
+def why(document: Mapping[str, Any], looks: Mapping[str, Look]) -> str:
+    """Return the first thing that is left to do, ``""`` where there is none."""
+    if other := [node for node, look in looks.items() if prerequisites.has_other_release(look)]:
+        return f"{other[0]} has different modules than the master"
+    return lacking(document, {node: look["facts"] for node, look in looks.items()}) or predicted(
+        {node: look.get("states") for node, look in looks.items()}
     )
 
 

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from hadb_core import VERSION
+from hadb_core.errors import Refused
 from hadb_core.findings import DIGEST, MINION, Finding, first_few
 from hadb_core.pillar.document import digest
 
@@ -14,23 +15,28 @@ from hadb_core.pillar.document import digest
 _MASTERS = re.compile(r"utils/hadb_|(modules|states|runners)/(hadb\w*|corosync)\.py$")
 
 
-def older(outdated: Collection[str], environment: str = "base") -> str:
-    """Return that the master's own copy of hadb is older than its file server's, ``""`` when it is not.
+def older(outdated: Collection[str], environment: str = "base") -> Refused | None:
+    """Return that the master's own copy of hadb is older than its file server's, if it is.
 
     outdated
         ``hadb.version(code)["outdated"]`` of the master itself: ``["modules/halvm.py", ...]``.
 
-    >>> older(["modules/halvm.py"])
-    ''
+    >>> older(["modules/halvm.py"]) is None
+    True
     """
     names = sorted(name for name in outdated if _MASTERS.match(name))
     if not names:
-        return ""
+        return None
     where = "" if environment == "base" else f" saltenv=base,{environment}"
-    return (
-        f"the master's own copy of hadb is older than the formula in its file_roots ({first_few(names, 1)}). "
-        f"What to do: `salt-run saltutil.sync_all{where}`, then run this again"
+    return Refused(
+        f"the master's own copy of hadb is older than the formula in its file_roots ({first_few(names, 1)})",
+        f"`salt-run saltutil.sync_all{where}`, then run this again",
     )
+
+
+def has_other_release(answer: Mapping[str, Any]) -> bool:
+    """Return whether a node's facts come from other code than this. Then nothing else in them may be read."""
+    return answer.get("release") != VERSION
 
 
 def stale(node: str, version: Mapping[str, Any]) -> Finding | None:
@@ -39,29 +45,28 @@ def stale(node: str, version: Mapping[str, Any]) -> Finding | None:
     version
         What ``hadb.version`` returned there, after the sync.
     """
-    # A module from before this was told is older itself.
-    parts = version.get("stale", ["hadb"])
+    parts = version["stale"]
     if version["core"] == VERSION and not parts:
         return None
-    packaged = "/saltext/" in version.get("module_path", "")
+    packaged = "/saltext/" in version["module_path"]
     first = (
         f"install the master's package of hadb on {node}, then "
         if packaged and version["core"] != VERSION
         else ""
     )
-    older = f"hadb {version['core']}" + (f" with older {', '.join(parts)}" if parts else "")
+    held = f"hadb {version['core']}" + (f" with older {first_few(parts)}" if parts else "")
     return Finding(
         node,
         MINION,
         f"hadb {VERSION}, as on the master",
-        f"{older} in the minion's memory",
+        f"{held} in the minion's memory",
         f"{first}`systemctl restart salt-minion` on {node}; the database keeps running",
     )
 
 
 def has_other_pillar(facts: Mapping[str, Any], document: Mapping[str, Any]) -> bool:
-    """Return whether a node has read its facts by another pillar. Modules up to 1.1 do not say by which."""
-    return DIGEST in facts and facts[DIGEST] != digest(document)
+    """Return whether a node has read its facts by another pillar."""
+    return bool(facts[DIGEST] != digest(document))
 
 
 def no_pillar(pillar: Mapping[str, Any], minion: str, master: bool, unreadable: Collection[str] = ()) -> str:

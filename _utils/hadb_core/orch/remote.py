@@ -5,10 +5,13 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from typing import Any, Generic, NamedTuple, TypedDict, TypeVar
 
-from hadb_core.errors import HadbError, Refused
+from hadb_core.errors import HadbError
 from hadb_core.findings import no_answer
+
+_Answer = TypeVar("_Answer")
 
 # What the quorum device is called where it is asked like a node.
 DEVICE = "quorum device"
@@ -20,10 +23,10 @@ _TIMES, _LEAST = 2, 4.0
 _LEAST_UNLESS_LOST = 15.0
 # What a minion puts before the message of a CommandExecutionError, which hadb's own errors are.
 _REFUSAL = "ERROR: "
-# How tracebacks name hadb's own errors; minions with the modules of 1.0.0 or older answer with those.
-_OURS = re.compile(r"\bhadb_core\.[a-z_.]+(?=[A-Z]\w+(?:: |$))")
 # What Salt answers for a function that the minion does not have.
 _MISSING = re.compile(r"'(\w+\.\w+)' is not available\.")
+# And for arguments that the function does not take. Its docstring follows.
+_OTHER_ARGUMENTS = re.compile(r"Passed invalid arguments to \w+\.\w+: .*")
 # Why no result has come from a minion that answers again.
 ENDED = (
     "it answers, but the job has ended without a result, as when the job is killed or the minion restarts; "
@@ -34,6 +37,32 @@ ANSWERS_AGAIN = (ENDED, GOES_ON)
 # What a minion says instead of starting states while others run.
 _RIVAL = re.compile(r'The function "(\S+)" is running as PID .* with jid (\S+)')
 _BUSY = "another job has not ended in time: "
+
+
+class _Failure(TypedDict):
+    error: str
+    remedy: str
+    silent: bool
+
+
+class Failure(_Failure, total=False):
+    """Why a node has not answered. ``silent``: no result came. ``states``: their results, where states have failed."""
+
+    states: Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Answers(Generic[_Answer]):
+    """What has come of one job, by node."""
+
+    found: dict[str, _Answer]
+    failed: dict[str, Failure]
+
+    def of_all(self) -> dict[str, _Answer]:
+        """Return the answers. Raises HadbError unless every node has given one."""
+        if self.failed:
+            raise HadbError(describe_failures(self.failed))
+        return self.found
 
 
 class Read(NamedTuple):
@@ -144,8 +173,8 @@ def explained(node: str, minion: str, why: str, accepted: Collection[str]) -> di
     return {"error": silent.found, "remedy": silent.remedy}
 
 
-def told(failed: Mapping[str, Mapping[str, Any]]) -> str:
-    """Return in one line why nodes did not do what they were asked, with what to do: ``hadb_master.ask``'s ``failed``."""
+def describe_failures(failed: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return in one line why nodes did not do what they were asked, with what to do."""
     return "; ".join(
         f"{node}: {why['error']}" + (f". What to do: {why['remedy']}" if why["remedy"] else "")
         for node, why in sorted(failed.items())
@@ -184,30 +213,7 @@ def _reason(text: Any) -> str:
         return "; ".join(map(_reason, text)) or "it gave no reason"
     if str(text).startswith(_REFUSAL):
         return str(text).removeprefix(_REFUSAL).strip() or "it gave no reason"
-    *ours, said = _OURS.split(str(text).strip())
-    if ours:
-        return said.partition(": ")[2] or said
+    said = str(text).strip()
+    if other_arguments := _OTHER_ARGUMENTS.match(said):
+        return other_arguments[0]
     return said.splitlines()[-1].strip() if said else "it gave no reason"
-
-
-def answers(
-    functions: Mapping[str, Any],
-    nodes: Mapping[str, str],
-    function: str,
-    arguments: list[Any] | None = None,
-    **named: Any,
-) -> dict[str, Any]:
-    """Call a function on the minions of ``nodes`` and return node -> answer; a missing answer raises.
-
-    functions
-        ``__salt__`` of the calling state module.
-    """
-    if "hadb_master.ask" not in functions:
-        raise Refused(
-            "this state runs on the master",
-            "call it from an orchestration: salt-run state.orchestrate hadb.orch",
-        )
-    answered = functions["hadb_master.ask"](function, arguments or [], named or None, nodes=nodes)
-    if answered["failed"]:
-        raise HadbError(f"{function} failed on {told(answered['failed'])}")
-    return dict(answered["found"])

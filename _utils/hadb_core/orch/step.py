@@ -8,18 +8,16 @@ from typing import Any
 from hadb_core.orch import remote
 
 
-def outcome(nodes: Mapping[str, str], answered: Mapping[str, Any], test: bool) -> dict[str, Any]:
+def outcome(nodes: Mapping[str, str], answered: remote.Answers[Any], test: bool) -> dict[str, Any]:
     """Return ``result``, ``changes`` and ``comment``. The changes have the shape of ``salt.state``'s, which Salt draws.
 
     nodes
         ``{node: minion id}``.
-    answered
-        What ``hadb_master.ask`` has returned.
     """
-    returned = {**answered["found"], **{node: why.get("states") for node, why in answered["failed"].items()}}
+    returned = {**answered.found, **{node: why.get("states") for node, why in answered.failed.items()}}
     ran = {nodes[node]: states for node, states in returned.items() if states and remote.are_states(states)}
-    without_states = {
-        node: answered["failed"].get(node)
+    without_states: dict[str, Mapping[str, Any]] = {
+        node: answered.failed.get(node)
         or {"error": f"it has run no states: {returned[node]}", "remedy": ""}
         for node in nodes
         if nodes[node] not in ran
@@ -33,7 +31,7 @@ def outcome(nodes: Mapping[str, str], answered: Mapping[str, Any], test: bool) -
     if failed or without_states:
         reasons = [
             f"Run failed on minions: {', '.join(failed)}" if failed else "",
-            remote.told(without_states),
+            remote.describe_failures(without_states),
         ]
         return {"result": False, **told, "comment": "\n".join(filter(None, reasons))}
     if not changed:

@@ -1,0 +1,328 @@
+"""The master's side of a cluster, for ``salt-run hadb.*`` and the steps of ``hadb.orch``: what it asks of the nodes."""
+
+import contextlib
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+
+import salt.fileserver
+import salt.loader
+import salt.minion
+
+import hadb_clusters
+import hadb_handshake
+import hadb_jobs
+from hadb_core.errors import HadbError, Refused
+from hadb_core.findings import MINION, MODULES, SILENT, Error, Finding
+from hadb_core.host import RemoteOperation
+from hadb_core.orch import due, preflight, prerequisites, remote
+from hadb_core.pillar import document as documents
+from hadb_minion import CLUSTER, OF_A_RUNNER, Minion
+
+# Only the type: the operation brings all others with it, which `hadb.status` has no time to import.
+if TYPE_CHECKING:
+    from hadb_core.ops.facts import Facts
+
+_Arguments = ParamSpec("_Arguments")
+_Result = TypeVar("_Result")
+# {node: minion id}
+Nodes = Mapping[str, str]
+
+# What hadb consists of on a minion; sync_all asks for twenty other kinds too.
+_KINDS = ("utils", "modules", "states")
+_FACTS = "hadb.facts"
+# In the `__context__` of an orchestration: what the nodes have said a moment ago, by function.
+_RECENT = "hadb_recent_answers"
+
+
+@dataclass
+class Synced:
+    """What has come of bringing nodes up to date.
+
+    changes
+        ``{"db1 modules": {"old": None, "new": [...]}}``.
+    findings
+        Why hadb cannot go on, as sentences.
+    other_code
+        Those of them that say of a node that it still runs other code than the master.
+    """
+
+    changes: dict[str, Any] = field(default_factory=dict)
+    findings: list[str] = field(default_factory=list)
+    other_code: dict[str, Finding] = field(default_factory=dict)
+
+
+class Master:
+    """The master with the pillar of one cluster. Wherever ``nodes`` may be left out, that cluster's two are meant."""
+
+    def __init__(self, own: Minion) -> None:
+        self._own, self._jobs = own, hadb_jobs.Jobs(own.opts)
+        self.document, self.faults, self.run_options = own.document, own.faults, own.run_options
+
+    def nodes(self) -> dict[str, str]:
+        """Return ``{node: minion id}``. Faults elsewhere in the pillar do not keep anybody from looking."""
+        document = self.document()
+        if not document.get("nodes"):
+            raise Refused("\n".join(self.faults()))
+        return documents.minion_ids(document)
+
+    def send(
+        self,
+        function: str,
+        arg: Sequence[Any] = (),
+        kwarg: Mapping[str, Any] | None = None,
+        nodes: Nodes | None = None,
+        quick: bool = False,
+    ) -> remote.Answers[Any]:
+        """Call a function by its name, see :meth:`hadb_jobs.Jobs.send`. For hadb's own there is :meth:`ask`."""
+        # A minion on the master's machine would publish the job as root.
+        if not self._own.is_master:
+            raise Refused(
+                "this state runs on the master",
+                "call it from an orchestration: salt-run state.orchestrate hadb.orch",
+            )
+        recent = self._own.context.get(_RECENT, {})
+        if not arg and function in recent:
+            return remote.Answers(recent.pop(function), {})
+        return self._jobs.send(nodes or self.nodes(), function, arg, kwarg, quick)
+
+    def ask(
+        self, operation: RemoteOperation[_Arguments, _Result], nodes: Nodes | None = None
+    ) -> Callable[_Arguments, remote.Answers[_Result]]:
+        """Return what has nodes carry out an operation, and gives every answer and every failure."""
+        return lambda *arg, **kwarg: self.send(operation.salt_name, arg, kwarg, nodes)
+
+    def answers(self, nodes: Nodes, function: str, arg: Sequence[Any] = (), **kwarg: Any) -> dict[str, Any]:
+        """Call one of Salt's functions and return ``{node: answer}``. Raises HadbError unless all nodes give one."""
+        answered = self.send(function, arg, kwarg or None, nodes)
+        if answered.failed:
+            raise HadbError(f"{function} failed on {remote.describe_failures(answered.failed)}")
+        return answered.found
+
+    def on(
+        self, nodes: Nodes, operation: RemoteOperation[_Arguments, _Result]
+    ) -> Callable[_Arguments, dict[str, _Result]]:
+        """Return what has nodes carry out an operation, as :meth:`answers` does for Salt's functions."""
+        return lambda *arg, **kwarg: self.answers(nodes, operation.salt_name, arg, **kwarg)
+
+    def look(self, nodes: Nodes) -> remote.Answers[due.Look]:
+        """Return what tells whether a run has anything to do."""
+        return self.send("hadb.look", kwarg={"code": self._checksums(_KINDS), **self.run_options()}, nodes=nodes)
+
+    def remember(self, looks: Mapping[str, due.Look]) -> None:
+        """Let the steps that remain of this run use what the nodes have just told. Each answer counts once."""
+        self._own.context[_RECENT] = {
+            _FACTS: {node: look["facts"] for node, look in looks.items()},
+            "corosync.authkey_fingerprint": {node: look["key_fingerprint"] for node, look in looks.items()},
+            "corosync.pending": {node: look["corosync_pending"] for node, look in looks.items()},
+        }
+
+    def refresh_pillar(self, nodes: Nodes | None = None, quick: bool = False) -> None:
+        """Have nodes take their present pillar. One that does not answer is missed by the question that follows."""
+        self.send("saltutil.refresh_pillar", kwarg={"wait": True}, nodes=nodes, quick=quick)
+
+    def facts(self, topics: Iterable[str], quick: bool = False) -> "dict[str, Facts]":
+        """Return what both nodes know about the topics. This is the handshake with which each command begins.
+
+        A node that fails, or answers with another release, gets the master's modules and is asked again. One with an
+        older pillar gets the master's, unless that is invalid. Clocks that seem to differ are read again.
+
+        A node that cannot tell has the one topic ``minion``, which says why. Its ``code`` is ``minion-silent`` where no
+        answer came, and ``modules`` where the minion goes on with other code than the master's.
+        """
+        topics = list(topics)
+        recent = self._own.context.get(_RECENT, {}).pop(_FACTS, None)
+        if recent and all(topic in known for known in recent.values() for topic in topics):
+            return dict(recent)
+        answered = self._facts_of(self.nodes(), topics, quick)
+        other_code = self._mend_and_ask_again(answered, topics, quick)
+        found = {node: known for node, known in answered.found.items() if node not in other_code}
+        if preflight.clock_gap(found) > preflight.MAX_SKEW:
+            found = self._with_clocks_read_again(found)
+        untold = {node: _as_topic(why) for node, why in answered.failed.items()} | other_code
+        return {**{node: {"minion": why} for node, why in untold.items()}, **found}
+
+    def headlines(self, nodes: Nodes) -> remote.Answers[str]:
+        """Return the status line as each node has it, whichever release its minion runs."""
+        answered = self.send("pacemaker.headline", nodes=nodes, quick=True)
+        broken = {node: nodes[node] for node, why in answered.failed.items() if not why["silent"]}
+        if broken:
+            # No module loads while a minion has another release in memory. The program needs none of them.
+            how = {"python_shell": False, "success_retcodes": [1, 2, 3]}
+            for node, line in self.send("cmd.run_stdout", [["hadb-status"]], how, broken, True).found.items():
+                answered.found[node] = line
+                del answered.failed[node]
+        return answered
+
+    def older(self) -> Refused | None:
+        """Return that the master's own copy of hadb is older than its file server's, if it is."""
+        if not self._own.is_master:
+            return None
+        outdated = hadb_handshake.outdated(self._own.opts, self._checksums((*_KINDS, "runners")))
+        return prerequisites.older(outdated, self._environment())
+
+    def prepare(self, nodes: Nodes | None = None) -> Synced:
+        """Bring the modules and the pillar of the nodes up to date.
+
+        The master's own modules are compared first: a process cannot renew what it runs on, so that is left to
+        ``salt-run saltutil.sync_all``.
+        """
+        older = self.older()
+        if older:
+            return Synced(findings=[str(older)])
+        # Without a new pillar a minion goes on with that which it had when it started.
+        return self._sync(nodes or self.nodes(), refresh=True)
+
+    def _facts_of(self, nodes: Nodes, topics: list[str], quick: bool) -> remote.Answers[Any]:
+        given = {key: value for key, value in self.run_options().items() if key == "pillar"}
+        return self.send(_FACTS, [topics], given or None, nodes, quick)
+
+    def _mend_and_ask_again(
+        self, answered: remote.Answers[Any], topics: list[str], quick: bool
+    ) -> dict[str, Error]:
+        """Replace the answers of nodes that lacked code or pillar, and return those whose code is still another."""
+        other = _with_other_release(answered)
+        older = self.older() if other else None
+        if older:
+            # A sync would give the nodes the file server's release, not this one.
+            return {node: {"error": older.reason, "remedy": older.remedy, "code": MODULES} for node in other}
+        document = self.document()
+        broken = [*other, *(node for node, why in answered.failed.items() if not why["silent"])]
+        behind = [
+            node
+            for node, known in answered.found.items()
+            if node not in other and prerequisites.has_other_pillar(known, document)
+        ]
+        # A pillar that is half edited stays on the master.
+        refresh = bool(broken or behind) and not self.faults()
+        if not broken and not refresh:
+            return {}
+        again = {node: minion for node, minion in self.nodes().items() if node in (*broken, *behind)}
+        synced = self._sync(again, refresh) if broken else Synced()
+        if not broken:
+            self.refresh_pillar(again)
+        second = self._facts_of(again, topics, quick)
+        for node in again:
+            answered.found.pop(node, None)
+            answered.failed.pop(node, None)
+        answered.found.update(second.found)
+        answered.failed.update(second.failed)
+        unusable = [*_with_other_release(answered), *synced.other_code.keys() & answered.failed.keys()]
+        return {node: _why_other_code(synced.other_code.get(node)) for node in unusable}
+
+    def _with_clocks_read_again(self, known: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the facts with times that were read within a known span; of a node that fails this time, only why.
+
+        A minion that is busy, or had to be synced first, reads its clock many seconds after the other.
+        """
+        began = time.monotonic()
+        answers = self.facts(["clock"])
+        span = time.monotonic() - began
+        renewed = dict(answers)
+        for node, answer in answers.items():
+            if MINION not in answer:
+                system = known[node]["system"] | {"time": answer["clock"], "time_read_within": span}
+                renewed[node] = known[node] | {"system": system}
+        return renewed
+
+    def _sync(self, nodes: Nodes, refresh: bool) -> Synced:
+        """Sync the nodes if one lacks some of the code; with ``refresh`` they also take their present pillar."""
+        synced, how = Synced(), {"refresh": True} if refresh else {}
+        # A sync that finds nothing new takes 6 s in the lab, this question 1 s.
+        versions = self.send("hadb.version", [self._checksums(_KINDS)], how, nodes)
+        silent = {node: why for node, why in versions.failed.items() if why["silent"]}
+        if silent:
+            # To ask it again would take as long again.
+            return Synced(findings=_as_sentences(silent))
+        if versions.failed or any(version["outdated"] for version in versions.found.values()):
+            # `force`: also where the pillar of another formula has errors.
+            tops = self.send("state.show_top", (), {"queue": False, "concurrent": True, "force": True}, nodes)
+            if tops.failed:
+                return Synced(findings=_as_sentences(tops.failed))
+            where = {"saltenv": ",".join(self._environments_to_sync(tops.found.values()))}
+            for kind in _KINDS:
+                copied = self.send(f"saltutil.sync_{kind}", (), {"refresh": True, **where}, nodes)
+                if copied.failed:
+                    return Synced(synced.changes, _as_sentences(copied.failed))
+                for node, names in copied.found.items():
+                    if names:
+                        synced.changes[f"{node} {kind}"] = {"old": None, "new": sorted(names)}
+            versions = self.send("hadb.version", (), how, nodes)
+        stale = {node: prerequisites.stale(node, version) for node, version in versions.found.items()}
+        synced.other_code = {node: finding for node, finding in stale.items() if finding}
+        synced.findings = [*_as_sentences(versions.failed), *map(str, synced.other_code.values())]
+        return synced
+
+    def _environments_to_sync(self, tops: Iterable[Iterable[str]]) -> list[str]:
+        """Return those of the nodes' highstate, then the formula's. A sync removes what none has; the last one wins."""
+        of_site, ours = [environment for top in tops for environment in top] or ["base"], self._environment()
+        return [*dict.fromkeys(one for one in of_site if one != ours), ours]
+
+    def _environment(self) -> str:
+        """Return the formula's; where it is not found, :meth:`faults` says so."""
+        with contextlib.suppress(Refused):
+            return self.run_options().get("saltenv", "base")
+        return "base"
+
+    def _checksums(self, kinds: Iterable[str]) -> dict[str, str]:
+        """Return those of what the master's file server would sync: ``{"modules/halvm.py": checksum}``."""
+        files = salt.fileserver.Fileserver(self._own.opts)
+        where = {"saltenv": self._environment()}
+        paths = [path for kind in kinds for path in files.file_list({**where, "prefix": f"_{kind}/"})]
+        return {
+            path.removeprefix("_"): files.file_hash({**where, "path": path})["hsum"]
+            for path in paths
+            if path.endswith(".py")
+        }
+
+
+def master_of(dunders: Mapping[str, Any]) -> Master:
+    """Return the master for a state of an orchestration: ``master_of(globals())``."""
+    return Master(Minion(dunders))
+
+
+def master_for(opts: Mapping[str, Any], cluster: str | None = None) -> Master:
+    """Return the master for a runner, as an orchestration would have it.
+
+    opts
+        The runner's ``__opts__``.
+    cluster
+        As in ``hadb_clusters``; default: that of the master's own pillar.
+    """
+    with hadb_jobs.closing(salt.minion.MasterMinion(dict(opts, file_client="local"))) as minion:
+        own = minion.opts
+    # MasterMinion drops a pillar that it is given; orchestrations compile theirs in the same way.
+    grains = own["grains"] = salt.loader.grains(own)
+    pillar = own["pillar"] = hadb_clusters.compiled(own, opts["id"], grains)
+    own[OF_A_RUNNER] = True
+    if cluster:
+        pillar[CLUSTER] = str(cluster)
+    functions = salt.loader.minion_mods(own)
+    return master_of(
+        {"__opts__": own, "__context__": {}, "__salt__": functions, "__pillar__": pillar, "__grains__": grains}
+    )
+
+
+def _with_other_release(answered: remote.Answers[Any]) -> list[str]:
+    return [node for node, known in answered.found.items() if prerequisites.has_other_release(known)]
+
+
+def _why_other_code(stale: Finding | None) -> Error:
+    """Without a finding, the sync has not come to its end."""
+    if stale is None:
+        error, remedy = "its minion has other modules of hadb than the master", "`salt-run hadb.check` syncs them"
+    else:
+        error, remedy = f"expected {stale.expected}; found {stale.found}", stale.remedy
+    return {"error": error, "remedy": remedy, "code": MODULES}
+
+
+def _as_topic(why: remote.Failure) -> Error:
+    topic: Error = {"error": why["error"], "remedy": why["remedy"]}
+    if why["silent"] and why["error"] not in remote.ANSWERS_AGAIN:
+        topic["code"] = SILENT
+    return topic
+
+
+def _as_sentences(failed: Mapping[str, remote.Failure]) -> list[str]:
+    return [str(Finding(node, MINION, "", why["error"], why["remedy"])) for node, why in failed.items()]
