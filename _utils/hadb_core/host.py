@@ -48,7 +48,7 @@ class Host:
         Returns the minion's other jobs.
     """
 
-    run_all: process.RunAll = process.directly
+    run_all: process.RunAll = process.bounded
     find: Callable[[str], str | None] = process.find
     minion_id: str = ""
     grains: Mapping[str, Any] = field(default_factory=dict)

@@ -1,7 +1,6 @@
-"""The one way in which hadb's execution modules run a command.
+"""The one way in which hadb finds and runs a program, under Salt and in its services.
 
-The caller hands in Salt's ``cmd.run_all``, so this file needs no Salt: an argv list, never
-a shell, the C locale, secrets only by stdin, and a table of exit codes that are answers.
+An argv list, never a shell, the C locale, secrets only by stdin, and a table of exit codes that are answers.
 """
 
 from __future__ import annotations
@@ -17,12 +16,16 @@ from typing import IO, Any, NamedTuple
 
 from hadb_core.errors import CommandFailed, NotStarted, Unreadable
 
+# `run_all(argv, stdin=, env=, timeout=)` returns `retcode`, `stdout` and `stderr`, and `timed_out` if it gave up.
+# It raises OSError where the program cannot be started. A service has `directly`, a Salt job `bounded`, a test a fake.
 RunAll = Callable[..., Mapping[str, Any]]
 
 LOCALE = {"LC_ALL": "C", "LANG": "C"}
-_SYSTEM_FOLDERS = ("/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin")
+_SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin")
+_TIMED_OUT = 124  # as timeout(1) has it
 # Every exit code but that of a timeout, which tells nothing.
-ANY_ANSWER = frozenset(range(256)) - {124}
+ANY_ANSWER = frozenset(range(256)) - {_TIMED_OUT}
+_DYING = 5  # s that a Salt job waits for a program that it has killed
 
 # The programs that are asked only once for the same thing, and what they said; a thread of its own has its own.
 _KNOWN: ContextVar[tuple[Collection[str], dict[Any, Any]]] = ContextVar("known", default=((), {}))
@@ -49,7 +52,7 @@ def run(
     """Run one command and return what it answered.
 
     run_all
-        ``__salt__["cmd.run_all"]`` of the calling module.
+        What carries it out: :func:`directly`, or a host's.
     argv
         The command as a list. Never put a secret into it.
     stdin
@@ -68,29 +71,29 @@ def run(
     """
     programs, known = _KNOWN.get()
     question = (*argv, stdin)
-    done, why = (argv[0] in programs and known.get(question)) or _salt(
-        run_all,
-        list(argv),
-        stdin=stdin,
-        # Salt would make a line break of each backslash that an `n` follows.
-        stdin_raw_newlines=True,
-        env={**LOCALE, **(env or {})},
-        timeout=timeout,
-        python_shell=False,
-        ignore_retcode=True,
-        output_loglevel="quiet",
+    done, why = (argv[0] in programs and known.get(question)) or _attempt(
+        run_all, list(argv), stdin=stdin, env={**LOCALE, **(env or {})}, timeout=timeout
     )
     if argv[0] in programs:
         known[question] = done, why
     if done is None:
         raise NotStarted(argv, without(why, hide))
     result = Result(int(done["retcode"]), str(done.get("stdout", "")), str(done.get("stderr", "")))
-    if timeout and result.code == 1 and result.out.endswith(f" : Timed out after {timeout} seconds"):
-        # Salt's own words and code, which must not pass for the command's answer 1.
-        raise CommandFailed(argv, 124, err=f"it did not end within {timeout} s")
-    if result.code not in answers:
+    # 124 may be an answer, as of `crm_resource --wait`. A program that had to be killed has given none.
+    if done.get("timed_out") or result.code not in answers:
         raise CommandFailed(argv, result.code, without(result.out, hide), without(result.err, hide))
     return result
+
+
+def _attempt(run_all: RunAll, argv: list[str], **how: Any) -> tuple[Mapping[str, Any] | None, str]:
+    """Return what ``run_all`` returned, or None and why the program could not be started.
+
+    The exception is not kept as a context: a log may print its frames, which hold the environment and the input.
+    """
+    try:
+        return run_all(argv, **how), ""
+    except OSError as error:
+        return None, error.strerror or "the system does not say why"
 
 
 def find(program: str) -> str | None:
@@ -101,12 +104,13 @@ def find(program: str) -> str | None:
 def _search_path() -> str:
     """Return ``PATH`` with the system's folders, which that of a minion or a cron job may lack."""
     own = os.environ.get("PATH", "").split(os.pathsep)
-    return os.pathsep.join(dict.fromkeys(filter(None, (*own, *_SYSTEM_FOLDERS))))
+    # A relative folder would be another one for the program, which runs in /.
+    return os.pathsep.join(dict.fromkeys(filter(os.path.isabs, (*own, *_SYSTEM_FOLDERS))))
 
 
 @contextlib.contextmanager
 def asking_once(*programs: str) -> Iterator[None]:
-    """Take what these programs have said for their answer to the same question, until this ends. For code that changes nothing."""
+    """Reuse these programs' answers to the same question, until this ends. For code that changes nothing."""
     outer, known = _KNOWN.get()
     token = _KNOWN.set(((*outer, *programs), known if outer else {}))
     try:
@@ -115,37 +119,91 @@ def asking_once(*programs: str) -> Iterator[None]:
         _KNOWN.reset(token)
 
 
-def directly(argv: list[str], **how: Any) -> dict[str, Any]:
-    """Do what Salt's ``cmd.run_all`` does for :func:`run`, in a service that runs without Salt."""
+def start(
+    argv: Sequence[str],
+    *,
+    env: Mapping[str, str] | None = None,
+    stdin: int | IO[Any] = subprocess.PIPE,
+    stdout: int | IO[Any] = subprocess.PIPE,
+    stderr: int | IO[Any] = subprocess.PIPE,
+) -> subprocess.Popen[bytes]:
+    """Start a program as :func:`run` does, for a caller that streams to or from it. Raises OSError if it cannot.
+
+    It stays in the caller's process group, so that Ctrl-C reaches it.
+    """
+    # Python's gettext obeys LANGUAGE even in the C locale.
+    variables = {**os.environ, "PATH": _search_path(), **LOCALE, "LANGUAGE": "C", **(env or {})}
+    # With it a database server would report to systemd in the name of the minion or of our service.
+    variables.pop("NOTIFY_SOCKET", None)
+    return subprocess.Popen(
+        # YAML makes a number of a name that has only digits, in the pillar and on Salt's command line.
+        [str(word) for word in argv],
+        env={name: str(value) for name, value in variables.items()},
+        # `salt-call` may be typed on the database's volume. A program that stays there would keep it mounted.
+        cwd="/",
+        stdin=stdin,
+        stdout=stdout,
+        stderr=stderr,
+    )
+
+
+def directly(
+    argv: Sequence[str],
+    *,
+    stdin: str | None = None,
+    env: Mapping[str, str] | None = None,
+    timeout: float | None = None,
+    abandon_after: float | None = None,
+) -> dict[str, Any]:
+    """Carry out a command for :func:`run`. It has ended when it has exited and its children have closed its outputs.
+
+    abandon_after
+        Seconds to wait for a program that was killed at its timeout. One that is stuck in the kernel, on a dead SAN,
+        outlives that signal. A service waits for ever, or it would add another such process at each interval.
+    """
+    # Bytes, because text mode would turn each carriage return into a line break.
+    given = (stdin or "").encode(errors="surrogateescape")
+    program = start(argv, env=env)
     try:
-        done = subprocess.run(
-            argv,
-            input=how["stdin"] or "",
-            env={**os.environ, "PATH": _search_path(), **how["env"]},
-            timeout=how["timeout"],
-            capture_output=True,
-            encoding="utf-8",
-            errors="replace",
-        )
+        out, err = program.communicate(given, timeout or None)
     except subprocess.TimeoutExpired:
-        return {"retcode": 124, "stderr": f"it did not end within {how['timeout']} s"}
-    return {"retcode": done.returncode, "stdout": done.stdout.rstrip(), "stderr": done.stderr.rstrip()}
+        program.kill()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            program.wait(abandon_after)
+        return {
+            "retcode": _TIMED_OUT,
+            "stdout": "",
+            "stderr": f"it did not end within {timeout} s",
+            "timed_out": True,
+        }
+    except BaseException:
+        # The caller was told to stop. Not KILL: LVM and dpkg must get the chance to leave things in order.
+        program.terminate()
+        raise
+    finally:
+        # Not by `with`, which would wait for the program.
+        for pipe in filter(None, (program.stdin, program.stdout, program.stderr)):
+            pipe.close()
+    return {"retcode": program.returncode, "stdout": _text(out), "stderr": _text(err)}
+
+
+def bounded(argv: Sequence[str], **how: Any) -> dict[str, Any]:
+    """Do as :func:`directly`, but return even if the program cannot be killed: somebody waits for a Salt job."""
+    return directly(argv, abandon_after=_DYING, **how)
+
+
+def _text(output: bytes) -> str:
+    return output.decode(errors="replace").rstrip()
 
 
 @contextlib.contextmanager
 def feeding(argv: Sequence[str]) -> Iterator[IO[bytes]]:
-    """Give the standard input of a command, for more than fits into memory: Salt has pipes only through a shell.
+    """Give the standard input of a command, for more than fits into memory.
 
     Raises :class:`~hadb_core.errors.CommandFailed` when it fails.
     """
     with tempfile.TemporaryFile() as said:
-        process = subprocess.Popen(
-            argv,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.DEVNULL,
-            stderr=said,
-            env={**os.environ, **LOCALE},
-        )
+        process = start(argv, stdout=subprocess.DEVNULL, stderr=said)
         assert process.stdin
         has_left_early = False
         try:
@@ -165,21 +223,6 @@ def feeding(argv: Sequence[str]) -> Iterator[IO[bytes]]:
             said.seek(max(0, said.tell() - 2000))
             why = said.read().decode(errors="replace") or "it has not read all of its input"
             raise CommandFailed(argv, process.returncode, err=why)
-
-
-def _salt(run_all: RunAll, argv: list[str], **how: Any) -> tuple[Mapping[str, Any] | None, str]:
-    """Return what Salt's function returned, or None and why the program could not be started.
-
-    The text of Salt's CommandExecutionError is never used: on Salt 3006 it holds the environment and the standard
-    input. Nor is the exception kept as a context, which a log would print.
-    """
-    try:
-        return run_all(argv, **how), ""
-    except Exception as error:
-        if type(error).__name__ != "CommandExecutionError" and not isinstance(error, OSError):
-            raise
-        cause = error if isinstance(error, OSError) else error.__context__
-        return None, (isinstance(cause, OSError) and cause.strerror) or "Salt does not say why"
 
 
 def without(text: str, secrets: Collection[str]) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 
 import chroots
 import host_chroot
@@ -56,7 +55,7 @@ HARMFUL = {
 def host(request, tmp_path, monkeypatch):
     with host_chroot.running(tmp_path, chroots.chroot(request.param)) as made:
         monkeypatch.setattr(multipath_trial, "DROP_INS", tmp_path / "etc/multipath/conf.d")
-        monkeypatch.setattr(shutil, "which", str)
+        monkeypatch.setattr(multipath_trial.process, "find", str)
         yield made
 
 

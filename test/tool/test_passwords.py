@@ -1,4 +1,4 @@
-"""Any password that the schema allows arrives unchanged: through Salt's own `cmd.run_all`, at the real programs.
+"""Any password that the schema allows arrives unchanged: as a Salt job runs them, at the real programs.
 
 The passwords are seeded; `HADB_SEED` chooses others.
 """
@@ -21,10 +21,10 @@ from typing import Any
 import bmc_simulator
 import chroots
 import pytest
-import salt.modules.cmdmod as cmdmod
 from database_chroot import Node, small
 from redfish_bmc import MACHINE, scripted
 
+from hadb_core import process
 from hadb_core.backup.remote import restic
 from hadb_core.effects import db_client, redfish
 from hadb_core.errors import CommandFailed, HadbError
@@ -97,13 +97,8 @@ def wrong(password: str) -> str:
 
 
 @pytest.fixture
-def run_all(monkeypatch: pytest.MonkeyPatch) -> Any:
-    monkeypatch.setattr(
-        cmdmod, "__grains__", {"os": "Debian", "os_family": "Debian", "kernel": "Linux"}, raising=False
-    )
-    monkeypatch.setattr(cmdmod, "__opts__", {"test": False}, raising=False)
-    monkeypatch.setattr(cmdmod, "__salt__", {}, raising=False)
-    return cmdmod.run_all
+def run_all() -> Any:
+    return process.bounded
 
 
 def inside(suite: str) -> list[str]:

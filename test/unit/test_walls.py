@@ -32,6 +32,7 @@ BACKUP_LAYERS = ["remote", "restore", "save", "tables", "servers", "routes", "st
 ACTING = {"effects", "checks", "backup", "status", "monitor", "port", "ops"}
 # What reaches the world: modules, and methods wherever they come from.
 WORLD = ("hadb_core.files", "hadb_core.untrusted", "hadb_core.process.run", "hadb_core.process.directly", "salt",
+         "hadb_core.process.bounded", "hadb_core.process.start", "hadb_core.process.find", "hadb_core.waiting",
          "subprocess", "socket", "shutil", "fcntl", "urllib.request", "threading")
 TOUCHES = {"open", "read_text", "read_bytes", "write_text", "exists", "is_dir", "is_file", "is_mount", "iterdir",
            "glob", "stat", "statvfs", "sleep", "monotonic", "time", "now"}

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hadb_core import MANAGED, files
+from hadb_core import MANAGED, files, process
 from hadb_core.checks.node import Node
 from hadb_core.effects import block, multipath_trial
 from hadb_core.errors import Refused
@@ -33,7 +32,7 @@ def lvm(node: Node) -> Iterator[Finding]:
 
 def updates(node: Node) -> Iterator[Finding]:
     """No update is waiting that unattended upgrades leave alone."""
-    if not shutil.which("unattended-upgrade"):
+    if not process.find("unattended-upgrade"):
         return
     blacklist = ["apt-config", "dump", "--format=%v%n", "Unattended-Upgrade::Package-Blacklist"]
     patterns = run(node.run_all, blacklist).out.split()
@@ -60,5 +59,5 @@ def refusals(run_all: RunAll, document: Mapping[str, Any]) -> Iterator[Refused]:
 
 
 def _of_lvm(run_all: RunAll) -> Iterator[Refused]:
-    if shutil.which("lvm") and not block.is_lvm_able(run_all):
+    if process.find("lvm") and not block.is_lvm_able(run_all):
         yield lvm_site.too_old()

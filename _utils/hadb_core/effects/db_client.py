@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, process
 from hadb_core.database import db_facts, db_server, db_sql
 from hadb_core.errors import CommandFailed, NotReady, Refused
 from hadb_core.process import RunAll, run
@@ -16,7 +15,6 @@ from hadb_core.process import RunAll, run
 _SET_ONLINE = "/run/hadb/set-online"
 # Access denied, with a password or without; no account for this host; locked, in MariaDB and in MySQL.
 _LOGIN_REFUSED = re.compile(r"ERROR (1045|1698|1130|4151|3118) ")
-_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 class RootRefused(Refused):
@@ -25,7 +23,7 @@ class RootRefused(Refused):
 
 def which(names: Sequence[str]) -> str:
     """Return the path of the first of these programs that is installed, ``""`` if none is."""
-    return next((found for name in names if (found := shutil.which(name, path=_PATH))), "")
+    return next((found for name in names if (found := process.find(name))), "")
 
 
 def program() -> str:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import subprocess
 
 from hadb_core.database import db_server
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed
-from hadb_core.process import LOCALE
+from hadb_core.process import start
 
 _END = "end of the answer"
 
@@ -62,10 +61,4 @@ class DbSession:
     def _start(self) -> subprocess.Popen[bytes]:
         # Not raw: a statement in the process list may have tabs and line breaks.
         argv = db_server.local_client(db_client.program(), self._socket, raw=False)
-        return subprocess.Popen(
-            [*argv, "--unbuffered", "--skip-reconnect", *self._OPTIONS],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            env={**os.environ, **LOCALE},
-        )
+        return start([*argv, "--unbuffered", "--skip-reconnect", *self._OPTIONS])

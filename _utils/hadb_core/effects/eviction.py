@@ -17,6 +17,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from hadb_core.effects import namespaces, open_files, processes
+from hadb_core.waiting import polls
 
 _GRACE = 2  # s between TERM and KILL
 _PAUSE = 0.05  # s between two rounds
@@ -169,15 +170,12 @@ def _say(line: str) -> None:
 
 def main(seconds: str, directory: str, *devices: str) -> int:
     """Free the devices, and return the exit code. After a failure the last line names what holds them."""
-    deadline = time.monotonic() + int(seconds)
     eviction = Eviction(directory, devices)
-    while not eviction.round():
-        if time.monotonic() >= deadline:
-            named = ", ".join(f"process {pid} ({processes.name(pid)})" for pid in sorted(eviction.holders))
-            _say(f"held by {named or 'the kernel'} (docs/runbook.md#volume-held)")
-            return 1
-        time.sleep(_PAUSE)
-    return 0
+    if any(eviction.round() for _ in polls(int(seconds), _PAUSE)):
+        return 0
+    named = ", ".join(f"process {pid} ({processes.name(pid)})" for pid in sorted(eviction.holders))
+    _say(f"held by {named or 'the kernel'} (docs/runbook.md#volume-held)")
+    return 1
 
 
 if __name__ == "__main__":

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import shutil
 import tempfile
 from pathlib import Path
 
-from hadb_core import files
+from hadb_core import files, process
 from hadb_core.process import RunAll, run
 from hadb_core.storage import multipath_carried, multipath_config, multipath_site
 
@@ -21,7 +20,7 @@ def check(run_all: RunAll, content: str, carried: str = "") -> None:
     carried
         The drop-in that would be written with it.
     """
-    if not shutil.which("multipath"):
+    if not process.find("multipath"):
         return
     drop_ins = {str(one): files.read(one) or "" for one in DROP_INS.glob("*.conf")}
     drop_ins |= {multipath_carried.PATH: carried} if carried else {}

@@ -9,7 +9,7 @@ import stat
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files, mounts
+from hadb_core import files, mounts, process
 from hadb_core.database import db_apparmor
 from hadb_core.storage import storage_ready, storage_volume
 from hadb_core.storage.storage_volume import PACKAGE_DATADIR
@@ -87,7 +87,7 @@ def server_program(binary: str) -> str:
     """Return the program that the agent starts for ``hadb:database:binary``, or ``""`` if it is not installed."""
     # MariaDB's own packages install the program under the name mariadbd alone.
     names = (binary, f"{binary.removesuffix('mysqld')}mariadbd")
-    return next((name for name in names if os.access(name, os.X_OK)), "")
+    return next((name for name in names if process.find(name)), "")
 
 
 def apparmor(flavour: str, kernel: Path = KERNEL, binary: str = "/usr/sbin/mysqld") -> dict[str, Any]:

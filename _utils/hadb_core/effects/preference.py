@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 
 from hadb_core.effects import cluster
 from hadb_core.process import RunAll, run
+from hadb_core.waiting import polls
 
 # crm_exit_t of Pacemaker's include/crm/common/results.h
 _TIMED_OUT = 124
@@ -31,13 +31,13 @@ def move(
     try:
         # With a lifetime, for this node may not live to lift it.
         order(["crm_resource", "--move", *where, f"--lifetime=PT{timeout}S"])
-        deadline = time.monotonic() + timeout
-        while busy(run_all, _LOOK, _LATE):
+        # No pause: each look waits by itself.
+        for _ in polls(timeout, pause=0):
+            if not busy(run_all, _LOOK, _LATE):
+                return []
             if not _is_online(run_all, node):
                 return [f"{node} left the cluster during the move"]
-            if time.monotonic() >= deadline:
-                return [f"Pacemaker was still busy after {timeout} s"]
-        return []
+        return [f"Pacemaker was still busy after {timeout} s"]
     finally:
         # resource-stickiness keeps the resource where it is. Without --node every ban of it would be
         # lifted, also an operator's.

@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import time
 from collections.abc import Callable, Sequence
 
 from hadb_core import files
@@ -16,6 +15,7 @@ from hadb_core.database import db_server
 from hadb_core.effects import db_client, processes
 from hadb_core.errors import Unreadable
 from hadb_core.process import RunAll, run
+from hadb_core.waiting import polls
 
 _POLL = 0.1  # s
 
@@ -68,10 +68,5 @@ class PrivateServer:
 
 
 def _until(is_done: Callable[[], bool], seconds: float, verb: str) -> None:
-    deadline = time.monotonic() + seconds
-    while not is_done():
-        if time.monotonic() > deadline:
-            raise Unreadable(
-                "the database server", f"the temporary server did not {verb} within {seconds:.0f} s"
-            )
-        time.sleep(_POLL)
+    if not any(is_done() for _ in polls(seconds, _POLL)):
+        raise Unreadable("the database server", f"the temporary server did not {verb} within {seconds:.0f} s")

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import contextlib
 import json
-import shutil
 import tempfile
 import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from hadb_core import process
 from hadb_core.effects import known_bmcs
 from hadb_core.errors import CommandFailed, NotStarted
 from hadb_core.fencing import bmc_keys, redfish_rights
@@ -30,7 +30,7 @@ _SEARCH_SECONDS = 60
 
 def is_installed() -> bool:
     """Return whether this node has the client and curl."""
-    return bool(shutil.which(CLIENT) and shutil.which("curl"))
+    return bool(process.find(CLIENT) and process.find("curl"))
 
 
 def power(account: Mapping[str, str]) -> str:

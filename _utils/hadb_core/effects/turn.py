@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from hadb_core.errors import Refused
+from hadb_core.waiting import polls
 
 
 class Taken(Refused):
@@ -66,13 +67,14 @@ def take(path: Path, within: float, poll: float = 0.5, purpose: str = "") -> str
     except PermissionError:
         # A master that ran as root before leaves it to root.
         raise Refused(*_not_ours(path)) from None
-    deadline, waited_for = time.monotonic() + within, ""
-    while not _locked(handle):
+    waited_for = ""
+    for _ in polls(within, poll):
+        if _locked(handle):
+            break
         waited_for = _holder(handle)
-        if time.monotonic() > deadline:
-            os.close(handle)
-            raise Taken(waited_for, within)
-        time.sleep(poll)
+    else:
+        os.close(handle)
+        raise Taken(waited_for, within)
     _held.handles[path] = handle
     os.truncate(handle, 0)
     which = f", which {purpose}" if purpose else ""

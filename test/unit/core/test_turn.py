@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from inline_snapshot import snapshot
 
+from hadb_core import waiting
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
 from support import load, own_clock
@@ -21,6 +22,7 @@ CORE = Path(turn.__file__).parents[2]
 HOLD = """
 import pathlib, sys, time
 sys.path.insert(0, sys.argv[2])
+from hadb_core import waiting
 from hadb_core.effects import turn
 turn.take(pathlib.Path(sys.argv[1]), 0)
 print("mine", flush=True)
@@ -105,14 +107,14 @@ def test_the_lock_s_file_is_root_s_own_and_says_since_when(tmp_path):
 def test_half_a_second_passes_between_two_looks_the_last_of_which_is_at_the_end(
     tmp_path, holder, monkeypatch
 ):
-    now, naps = iter((100.0, 100.0, 105.0)), []
-    own_clock(monkeypatch, turn, monotonic=lambda: next(now))
+    naps = []
+    own_clock(monkeypatch, waiting, monotonic=lambda: 100 + sum(naps))
     monkeypatch.setattr(
-        turn.time,
+        waiting.time,
         "sleep",
         lambda nap: naps.append(nap) if not naps else (naps.append(nap), holder.kill(), holder.wait()),
     )
-    turn.take(tmp_path / "lock", 5)
+    turn.take(tmp_path / "lock", 1)
     assert naps == [0.5, 0.5]
 
 
@@ -123,7 +125,7 @@ def test_a_turn_ends_with_its_process_even_when_that_is_killed(tmp_path, holder)
 
 
 def test_a_turn_is_waited_for(tmp_path, holder, monkeypatch):
-    own_clock(monkeypatch, turn, sleep=lambda _: holder.kill())
+    own_clock(monkeypatch, waiting, sleep=lambda _: holder.kill())
     assert turn.take(tmp_path / "lock", 20).startswith(f"process {holder.pid} since")
 
 
@@ -135,5 +137,5 @@ def test_the_state_tells_whom_it_waited_for_and_fails_when_that_never_ends(tmp_p
     failed = states.turn_taken("x")
     assert failed["result"] is False and str(holder.pid) in failed["comment"]
     monkeypatch.setattr(states, "_TURN", 20)
-    own_clock(monkeypatch, turn, sleep=lambda _: holder.kill())
+    own_clock(monkeypatch, waiting, sleep=lambda _: holder.kill())
     assert states.turn_taken("x")["comment"].startswith(f"Waited for process {holder.pid}")
