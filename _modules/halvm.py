@@ -3,10 +3,12 @@
 Every reader returns data or raises: what cannot be read is never reported as absent.
 """
 
-from collections.abc import Mapping
-from typing import Any
-
+from hadb_core.checks.storage import StorageReadiness
 from hadb_core.ops import volume as volume_ops
+from hadb_core.settings import Document
+from hadb_core.storage.block_lun import Lun, LunPaths, Reservations
+from hadb_core.storage.lvm_report import Report
+from hadb_core.storage.storage_volume import Volume
 from hadb_minion import host
 
 __virtualname__ = "halvm"
@@ -16,7 +18,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def luns(wwids=None):
+def luns(wwids: list[str] | None = None) -> list[Lun]:
     """
     Return the shared LUNs that this node sees and what is on each; one entry however many paths.
 
@@ -39,7 +41,7 @@ def luns(wwids=None):
     return volume_ops.luns(host(globals()), wwids)
 
 
-def paths(wwids=None):
+def paths(wwids: list[str] | None = None) -> list[LunPaths]:
     """
     Return through which devices this node sees the shared LUNs, without reading from any of them.
 
@@ -58,7 +60,7 @@ def paths(wwids=None):
     return volume_ops.paths(host(globals()), wwids)
 
 
-def reservations(wwid):
+def reservations(wwid: str) -> Reservations:
     """
     Return the SCSI-3 persistent reservations of a LUN: ``{"keys": ["0x123abc"], "held": {"key", "type"} or None}``.
 
@@ -80,7 +82,7 @@ def reservations(wwid):
     return volume_ops.reservations(host(globals()), wwid)
 
 
-def report():
+def report() -> Report:
     """
     Return LVM's volume groups with LVs and PVs, also those of other hosts, and this host's system ID.
 
@@ -96,7 +98,7 @@ def report():
     return volume_ops.report(host(globals()))
 
 
-def volume(vg, lv):
+def volume(vg: str, lv: str) -> Volume:
     """
     Return the state of a logical volume on this node.
 
@@ -115,7 +117,7 @@ def volume(vg, lv):
     return volume_ops.volume(host(globals()), vg, lv)
 
 
-def occupant(mount_point):
+def occupant(mount_point: str) -> str:
     """
     Internal. Return the device number of what is mounted at a directory, ``""`` for nothing.
 
@@ -128,14 +130,14 @@ def occupant(mount_point):
 
         salt '*' halvm.occupant /dbmnt
     """
-    return volume_ops.occupant(host(globals()), mount_point)
+    return volume_ops.occupant(mount_point)
 
 
-def readiness(document: Mapping[str, Any]) -> dict[str, Any]:
+def readiness(document: Document) -> StorageReadiness:
     """Return what a failover needs of this node's storage.
 
     document
-        As for ``unfit``.
+        The merged settings, as ``hadb.document`` returns them.
 
     ``{"luns": {wwid: {"paths": {"sda": "running"}, "multipath": name or None}}, "volume": {"exists", "missing", "system_id",
     "hidden"} or None, "mount_point": {"foreign", "link", "entries"}, "space": [{"path", "space", "inodes"}], "errors": 0}``.

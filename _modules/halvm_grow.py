@@ -5,6 +5,7 @@ Nothing here ever shrinks a volume. Each function reads again right before it wr
 """
 
 from hadb_core.ops import growth
+from hadb_core.storage.storage_grow import LunSize
 from hadb_minion import host
 
 __virtualname__ = "halvm_grow"
@@ -14,7 +15,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def pvresize(wwid, vg):
+def pvresize(wwid: str, vg: str) -> None:
     """
     Let the physical volume of a LUN use all of its partition, or of the LUN where that has none.
 
@@ -31,10 +32,10 @@ def pvresize(wwid, vg):
 
         salt db1 halvm_grow.pvresize 36001405aabbccdd00000000000000001 db-vg
     """
-    return growth.pvresize(host(globals()), wwid, vg)
+    growth.pvresize(host(globals()), wwid, vg)
 
 
-def lvextend(vg, lv, size):
+def lvextend(vg: str, lv: str, size: str | int) -> None:
     """
     Enlarge a logical volume that is active on this node. The filesystem on it is not touched.
 
@@ -51,10 +52,10 @@ def lvextend(vg, lv, size):
 
         salt db1 halvm_grow.lvextend db-vg db-vol 100%FREE
     """
-    return growth.lvextend(host(globals()), vg, lv, size)
+    growth.lvextend(host(globals()), vg, lv, size)
 
 
-def resizefs(vg, lv, fstype):
+def resizefs(vg: str, lv: str, fstype: str) -> None:
     """
     Let a mounted filesystem use all of its logical volume.
 
@@ -71,10 +72,10 @@ def resizefs(vg, lv, fstype):
 
         salt db1 halvm_grow.resizefs db-vg db-vol ext4
     """
-    return growth.resizefs(host(globals()), vg, lv, fstype)
+    growth.resizefs(host(globals()), vg, lv, fstype)
 
 
-def sizes(wwids: list[str]) -> dict[str, dict[str, int]]:
+def sizes(wwids: list[str]) -> dict[str, LunSize]:
     """
     Return how large the array says that LUNs are, and the size that this node sees.
 

@@ -4,6 +4,7 @@ Every function that writes to a LUN names it by WWID, reads again what is on it 
 :class:`~hadb_core.errors.Refused` when that is not what the plan was made from.
 """
 
+from hadb_core import arguments
 from hadb_core.ops import volume_write
 from hadb_minion import host
 
@@ -14,7 +15,8 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def partition(wwid, vg, multipath=True):
+@arguments.checked
+def partition(wwid: str | list[str], vg: str, multipath: bool = True) -> None:
     """
     Write a GPT with one aligned partition for LVM to a blank LUN. Refuses when anything is on it.
 
@@ -31,10 +33,11 @@ def partition(wwid, vg, multipath=True):
 
         salt db1 halvm_write.partition 36001405aabbccdd00000000000000001 db-vg
     """
-    return volume_write.partition(host(globals()), wwid, vg, multipath)
+    volume_write.partition(host(globals()), wwid, vg, multipath)
 
 
-def pvcreate(wwid, vg, multipath=True):
+@arguments.checked
+def pvcreate(wwid: str | list[str], vg: str, multipath: bool = True) -> None:
     """
     Make the partition of a LUN a physical volume. Refuses when anything is on the partition.
 
@@ -47,10 +50,11 @@ def pvcreate(wwid, vg, multipath=True):
 
         salt db1 halvm_write.pvcreate 36001405aabbccdd00000000000000001 db-vg
     """
-    return volume_write.pvcreate(host(globals()), wwid, vg, multipath)
+    volume_write.pvcreate(host(globals()), wwid, vg, multipath)
 
 
-def vgcreate(vg, wwids, multipath=True):
+@arguments.checked
+def vgcreate(vg: str, wwids: list[str], multipath: bool = True) -> None:
     """
     Create a volume group that belongs to this node on the physical volumes of LUNs, never activated at boot.
 
@@ -67,10 +71,11 @@ def vgcreate(vg, wwids, multipath=True):
 
         salt db1 halvm_write.vgcreate db-vg '[36001405aabbccdd00000000000000001]'
     """
-    return volume_write.vgcreate(host(globals()), vg, wwids, multipath)
+    volume_write.vgcreate(host(globals()), vg, wwids, multipath)
 
 
-def vgextend(vg, wwids, multipath=True):
+@arguments.checked
+def vgextend(vg: str, wwids: list[str], multipath: bool = True) -> None:
     """
     Add the physical volumes of further LUNs to the volume group.
 
@@ -83,10 +88,10 @@ def vgextend(vg, wwids, multipath=True):
 
         salt db1 halvm_write.vgextend db-vg '[36001405aabbccdd00000000000000002]'
     """
-    return volume_write.vgextend(host(globals()), vg, wwids, multipath)
+    volume_write.vgextend(host(globals()), vg, wwids, multipath)
 
 
-def lvcreate(vg, lv, size):
+def lvcreate(vg: str, lv: str, size: str | int) -> None:
     """
     Create a logical volume and leave it inactive. What was in the group's free space is not overwritten: when
     something is found there, the volume is given up again and Refused raised.
@@ -102,10 +107,10 @@ def lvcreate(vg, lv, size):
 
         salt db1 halvm_write.lvcreate db-vg db-vol 100%FREE
     """
-    return volume_write.lvcreate(host(globals()), vg, lv, size)
+    volume_write.lvcreate(host(globals()), vg, lv, size)
 
 
-def mkfs(vg, lv, fstype):
+def mkfs(vg: str, lv: str, fstype: str) -> None:
     """
     Make a filesystem on a logical volume that holds nothing; it is active only meanwhile.
 
@@ -120,10 +125,10 @@ def mkfs(vg, lv, fstype):
 
         salt db1 halvm_write.mkfs db-vg db-vol ext4
     """
-    return volume_write.mkfs(host(globals()), vg, lv, fstype)
+    volume_write.mkfs(host(globals()), vg, lv, fstype)
 
 
-def activate(vg, lv):
+def activate(vg: str, lv: str) -> None:
     """
     Activate a volume of a group that belongs to this node. Refuses when the group belongs to another one.
 
@@ -136,10 +141,10 @@ def activate(vg, lv):
 
         salt db1 halvm_write.activate db-vg db-vol
     """
-    return volume_write.activate(host(globals()), vg, lv)
+    volume_write.activate(host(globals()), vg, lv)
 
 
-def deactivate(vg, lv):
+def deactivate(vg: str, lv: str) -> None:
     """
     Deactivate a volume.
 
@@ -152,10 +157,10 @@ def deactivate(vg, lv):
 
         salt db1 halvm_write.deactivate db-vg db-vol
     """
-    return volume_write.deactivate(host(globals()), vg, lv)
+    volume_write.deactivate(host(globals()), vg, lv)
 
 
-def mount(vg, lv, mount_point, fstype, options):
+def mount(vg: str, lv: str, mount_point: str, fstype: str, options: str) -> None:
     """
     Activate a volume of this node and mount it; the mount point is made when it is missing.
 
@@ -174,10 +179,10 @@ def mount(vg, lv, mount_point, fstype, options):
 
         salt db1 halvm_write.mount db-vg db-vol /dbmnt ext4 noatime
     """
-    return volume_write.mount(host(globals()), vg, lv, mount_point, fstype, options)
+    volume_write.mount(host(globals()), vg, lv, mount_point, fstype, options)
 
 
-def umount(vg, lv, mount_point):
+def umount(vg: str, lv: str, mount_point: str) -> None:
     """
     Unmount a volume. Refuses when Pacemaker is configured to own it.
 
@@ -190,4 +195,4 @@ def umount(vg, lv, mount_point):
 
         salt db1 halvm_write.umount db-vg db-vol /dbmnt
     """
-    return volume_write.umount(host(globals()), vg, lv, mount_point)
+    volume_write.umount(host(globals()), vg, lv, mount_point)

@@ -1,8 +1,9 @@
 """SBD on this node: Debian's daemon, its LUN and its watchdog. See docs/howto/sbd.md."""
 
-from typing import Any
-
+from hadb_core import arguments
 from hadb_core.ops import sbd
+from hadb_core.settings import Document
+from hadb_core.storage.sbd import SbdStatus
 from hadb_minion import host
 
 __virtualname__ = "sbd"
@@ -12,7 +13,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def status(document: dict[str, Any] | None = None) -> dict[str, Any]:
+def status(document: Document | None = None) -> SbdStatus:
     """Return how this node stands with SBD.
 
     document
@@ -39,10 +40,11 @@ def lun() -> str:
 
         salt 'db*' sbd.lun
     """
-    return sbd.lun(host(globals()))
+    return sbd.configured_wwid()
 
 
-def create(document: dict[str, Any], timeout: int = 0) -> None:
+@arguments.checked
+def create(document: Document, timeout: int = 0) -> None:
     """Internal. Write SBD's header to its LUN. Refused unless the LUN is blank.
 
     document
@@ -59,7 +61,7 @@ def create(document: dict[str, Any], timeout: int = 0) -> None:
     sbd.create(host(globals()), document, timeout)
 
 
-def arm(document: dict[str, Any]) -> None:
+def arm(document: Document) -> None:
     """Internal. Set sbd up to start with Corosync, and start it where that runs.
 
     document

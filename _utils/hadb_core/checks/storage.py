@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core import files, resources, timeouts
 from hadb_core.checks.node import Node
@@ -17,6 +17,20 @@ from hadb_core.storage import lvm_report, lvm_site, read_only, storage_ready
 
 EXT4 = Path("/sys/fs/ext4")
 _TIMEOUT = 10  # s
+
+
+class _MountedFilesystem(TypedDict):
+    type: str
+    errors: int
+
+
+class StorageReadiness(_MountedFilesystem):
+    """What a failover needs of a node's storage; ``halvm.readiness`` describes the keys."""
+
+    luns: dict[str, Any]
+    volume: dict[str, Any] | None
+    mount_point: dict[str, Any]
+    space: list[dict[str, Any]]
 
 
 def paths(node: Node) -> Iterator[Finding]:
@@ -84,13 +98,13 @@ def root_filesystem(node: Node) -> Iterator[Finding]:
         yield finding("root-read-only", "the root filesystem is read-only", remedy)
 
 
-def readiness(node: Node) -> dict[str, Any]:
+def readiness(node: Node) -> StorageReadiness:
     """Return what these checks read, as ``halvm.readiness`` describes it."""
     luns = block.paths(node.run_all, node.luns)
     with contextlib.suppress(CommandFailed):
         luns = block.with_dead_paths(node.run_all, luns)
-    of_volume = {"volume": _volume(node, luns), "mount_point": _mount_point(node), **_filesystem(node)}
-    return {"luns": luns, **of_volume, "space": _space(node)}
+    volume, point = _volume(node, luns), _mount_point(node)
+    return {"luns": luns, "volume": volume, "mount_point": point, **_filesystem(node), "space": _space(node)}
 
 
 def _of_paths(node: Node, luns: Mapping[str, Any]) -> Iterator[Finding]:
@@ -145,7 +159,7 @@ def _mount_point(node: Node) -> dict[str, Any]:
     }
 
 
-def _filesystem(node: Node) -> dict[str, Any]:
+def _filesystem(node: Node) -> _MountedFilesystem:
     mount, volume = places.mounted(node.mount_point), block.device(node.volume)
     if not (mount and volume and _is_volume(node, mount.dev)):
         return {"type": "", "errors": 0}

@@ -7,18 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
-from typing import Any
 
 from hadb_core.effects import block
 from hadb_core.errors import HadbError, Refused, Unreadable, reason
 from hadb_core.process import RunAll, run
 from hadb_core.storage import block_devices, block_lun, lvm_report
 from hadb_core.storage.block_devices import LunNodes, Node
+from hadb_core.storage.block_lun import LunContent, LunUsage, Partition, Signature
 
 # Bytes: signatures lie within the first 128 KiB (btrfs: 64 KiB, UFS: 256 KiB; libblkid superblocks/*.c).
 _SIGNATURES = 2**20
-
-Found = dict[str, Any]
 
 
 def read(
@@ -27,7 +25,7 @@ def read(
     known: Mapping[str, Node],
     mounts: Mapping[str, list[str]],
     swaps: Collection[str],
-) -> list[tuple[LunNodes, Found]]:
+) -> list[tuple[LunNodes, LunContent]]:
     """Return each LUN with ``{devs, signatures, partitions, holders, mounts, pv: None}``, as ``halvm.luns`` tells them.
 
     known, mounts, swaps
@@ -69,16 +67,16 @@ def survey(
     known: Mapping[str, Node],
     mounts: Mapping[str, list[str]],
     swaps: Collection[str],
-) -> list[tuple[LunNodes, Found]]:
+) -> list[tuple[LunNodes, LunContent]]:
     """Return what :func:`read` does, but a LUN that cannot be read has an ``error`` instead of failing the others."""
 
-    def unread(shape: LunNodes, why: str) -> tuple[LunNodes, Found]:
+    def unread(shape: LunNodes, why: str) -> tuple[LunNodes, LunContent]:
         # With a signature, no caller can take it for blank.
-        signature = {"type": "unreadable", "offset": 0, "device": shape.head.path, "uuid": "", "label": ""}
-        content = {"signatures": [signature], "partitions": [], "pv": None, "error": why}
-        return shape, {**_usage(shape, known, mounts, swaps), **content}
+        signature = Signature(type="unreadable", offset=0, device=shape.head.path, uuid="", label="")
+        usage = _usage(shape, known, mounts, swaps)
+        return shape, {**usage, "signatures": [signature], "partitions": [], "pv": None, "error": why}
 
-    def attempt(some: Sequence[LunNodes]) -> list[tuple[LunNodes, Found]]:
+    def attempt(some: Sequence[LunNodes]) -> list[tuple[LunNodes, LunContent]]:
         try:
             return read(run_all, some, known, mounts, swaps)
         except HadbError as error:
@@ -112,7 +110,7 @@ def _through_working_path(shape: LunNodes) -> LunNodes:
 
 def _usage(
     shape: LunNodes, known: Mapping[str, Node], mounts: Mapping[str, list[str]], swaps: Collection[str]
-) -> Found:
+) -> LunUsage:
     """Return ``{devs, holders, mounts}`` of a LUN, which the kernel knows without reading it."""
     above = block_devices.holders(shape.family, known)
     return {
@@ -127,7 +125,7 @@ def _files(shape: LunNodes) -> list[str]:
     return [shape.head.kernel_path, *(node.kernel_path for node in shape.partitions.values())]
 
 
-def _table(run_all: RunAll, shape: LunNodes, signatures: list[Found]) -> list[Found]:
+def _table(run_all: RunAll, shape: LunNodes, signatures: list[Signature]) -> list[Partition]:
     """Return a LUN's partitions; data without a signature is added to ``signatures``."""
     if not signatures:
         signatures += _data(shape.head, 0)
@@ -135,35 +133,39 @@ def _table(run_all: RunAll, shape: LunNodes, signatures: list[Found]) -> list[Fo
         return []
     columns = "NR,NAME,START,SIZE,UUID,TYPE"
     told = run(run_all, ["partx", "--bytes", "--pairs", "--output", columns, shape.head.kernel_path])
-    partitions = block_lun.parse_partx(told.out)
-    if not partitions:
+    entries = block_lun.parse_partx(told.out)
+    if not entries:
         # The table itself lies in the first and the last MiB.
         signatures += _data(shape.head, block_lun.ALIGNMENT)
-    for part in partitions:
+    partitions: list[Partition] = []
+    for part in entries:
         node = shape.partitions.get(part["number"])
         # The kernel may still have it as it was before somebody enlarged it.
-        part["device"] = node.path if node and node.size >= part["size"] else ""
+        partitions.append({**part, "device": node.path if node and node.size >= part["size"] else ""})
     return partitions
 
 
 def _inside(
-    run_all: RunAll, shape: LunNodes, partitions: Sequence[Found], signatures: Mapping[str, list[Found]]
-) -> list[Found]:
+    run_all: RunAll,
+    shape: LunNodes,
+    partitions: Sequence[Partition],
+    signatures: Mapping[str, list[Signature]],
+) -> list[Signature]:
     """Return what is in partitions: it counts, whether this kernel has noticed the partition or not."""
-    found: list[Found] = []
+    found: list[Signature] = []
     for part in partitions:
         node = shape.partitions.get(part["number"])
         found += signatures[node.name] if node else _unnoticed(run_all, shape.head, part)
     return found
 
 
-def _unnoticed(run_all: RunAll, head: Node, part: Found) -> list[Found]:
+def _unnoticed(run_all: RunAll, head: Node, part: Partition) -> list[Signature]:
     found = filesystem(run_all, head.kernel_path, part["start"], part["size"])
     where = f"{head.path} partition {part['number']}"
     return [{**found, "offset": part["start"], "device": where}] if found else []
 
 
-def _signatures(run_all: RunAll, devices: Sequence[Node]) -> dict[str, list[Found]]:
+def _signatures(run_all: RunAll, devices: Sequence[Node]) -> dict[str, list[Signature]]:
     """Return the signatures on each device by its kernel's name."""
     if not devices:
         return {}
@@ -173,7 +175,7 @@ def _signatures(run_all: RunAll, devices: Sequence[Node]) -> dict[str, list[Foun
     return block_lun.parse_wipefs(told.out, {node.name: node.path for node in devices})
 
 
-def _data(node: Node, begin: int) -> list[Found]:
+def _data(node: Node, begin: int) -> list[Signature]:
     """Return a signature of type ``data`` where a disk without a known one is not empty: a raw volume, or what is left of one.
 
     Looked at are the beginning, where filesystems keep their tables, and pieces all over the disk.
@@ -197,7 +199,7 @@ def _data(node: Node, begin: int) -> list[Found]:
     return []
 
 
-def filesystem(run_all: RunAll, device: str, offset: int, size: int) -> Found | None:
+def filesystem(run_all: RunAll, device: str, offset: int, size: int) -> lvm_report.FoundFilesystem | None:
     """Return the filesystem in a range of a device, None for none."""
     _readable(device, offset, size)
     probe = ["blkid", "--probe", "--output", "export", "--offset", str(offset), "--size", str(size), device]

@@ -6,11 +6,11 @@ import contextlib
 import re
 from collections.abc import Collection
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from hadb_core import files
 from hadb_core.process import ANY_ANSWER, RunAll, run
-from hadb_core.storage.sbd import SOFTDOG_DEVICE
+from hadb_core.storage.sbd import SOFTDOG_DEVICE, Watchdog
 
 ROOT = Path("/")
 _ALARM_ONLY = 0x400  # WDIOF_ALARMONLY
@@ -25,7 +25,7 @@ _PLAIN = {
 }
 
 
-def described(run_all: RunAll, device: str, *, find_holder: bool = True) -> dict[str, Any] | None:
+def described(run_all: RunAll, device: str, *, find_holder: bool = True) -> Watchdog | None:
     """Return what the kernel says of a watchdog; None where there is none.
 
     ``no_reset`` is why it may not reset the node, and ``holder`` the program other than sbd that has it open.
@@ -35,13 +35,14 @@ def described(run_all: RunAll, device: str, *, find_holder: bool = True) -> dict
     name = (ROOT / device.lstrip("/")).resolve().name
     if not (ROOT / "dev" / name).exists():
         # sbd's unit loads softdog.
-        return {**_PLAIN, **_of_softdog(run_all), "holder": ""} if device == SOFTDOG_DEVICE else None
+        is_softdog = device == SOFTDOG_DEVICE
+        return cast(Watchdog, {**_PLAIN, **_of_softdog(run_all), "holder": ""}) if is_softdog else None
     # /dev/watchdog is watchdog0. Where an old driver has taken that name, the kernel makes no watchdog0.
     names = ("watchdog0", "watchdog") if name in ("watchdog", "watchdog0") else (name,)
     sysfs = ROOT / "sys/class/watchdog" / names[0]
     known = _of_sysfs(run_all, sysfs) if sysfs.exists() else _of_old_driver()
     holder = _holder(ROOT / "proc", [f"/dev/{one}" for one in names]) if find_holder else ""
-    return {**_PLAIN, **known, "holder": holder}
+    return cast(Watchdog, {**_PLAIN, **known, "holder": holder})
 
 
 def _of_sysfs(run_all: RunAll, sysfs: Path) -> dict[str, Any]:

@@ -37,7 +37,7 @@ def duty(host: Host):
     """Return whether the once-only steps are this node's job: ``{"here": bool, "reason": str}``."""
     settings, cluster = host.document(), cib.status(host)
     storage = settings["storage"]
-    configured = volume.managed_by_cluster(host, storage["vg"], storage["filesystem"]["mount_point"])
+    configured = volume.managed_by_cluster(storage["vg"], storage["filesystem"]["mount_point"])
     # A cluster that has the volume knows where it is; to read LVM takes longer than all the rest.
     owner = "" if resources.in_cluster(cluster) else _owner(host, storage["vg"])
     return decide_duty(socket.gethostname(), settings["bootstrap_node"], cluster, configured, owner)._asdict()

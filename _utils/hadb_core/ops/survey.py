@@ -226,7 +226,7 @@ def adoption(host: Host) -> dict[str, list[str]]:
             for one in (faults.values() if isinstance(faults, dict) else faults)
         ),
     ]
-    if not volume.occupant(host, storage["filesystem"]["mount_point"]):
+    if not volume.occupant(storage["filesystem"]["mount_point"]):
         return items.by_fate(found)
     devices = (
         f"/dev/{storage['vg']}/{storage['lv']}",

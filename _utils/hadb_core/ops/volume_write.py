@@ -1,19 +1,24 @@
-"""All that hadb ever writes to a LUN or does to a volume; ``halvm`` reads, the states of ``halvm`` decide.
+"""From a blank LUN to a mounted filesystem. :mod:`.volume` reads, the plans in :mod:`hadb_core.storage` decide.
 
 Every function that writes to a LUN names it by WWID, reads again what is on it right before, and raises
-:class:`~hadb_core.errors.Refused` when that is not what the plan was made from.
+:class:`~hadb_core.errors.Refused` when that is not what the plan was made from. With ``multipath`` it also refuses
+a LUN that has no map.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
+from hadb_core.effects import block
 from hadb_core.effects.arrival import outstanding
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.ops import volume
+from hadb_core.ops.volume import run_lvm
 from hadb_core.storage import block_devices, block_lun, lvm_report, storage_size, storage_volume
-from hadb_core.storage.block_lun import Stage
+from hadb_core.storage.block_lun import Lun, Stage
 
 # s until udev has made the device file of a new partition.
 _NODE_TIMEOUT = 30
@@ -23,13 +28,142 @@ _NODE_PATIENCE = 2
 _MKFS_TIMEOUT = 3600
 
 
-def _lvm(host: Host, *argv):
-    return host.run(*argv, env=lvm_report.ENV)
+class _Expected(NamedTuple):
+    """The numbers of the partitions that the kernel should know of a LUN."""
+
+    lun: Lun
+    numbers: set[int]
 
 
-def _luns(host: Host, wwid):
+def partition(host: Host, wwid: str | Sequence[str], vg: str, multipath: bool = True) -> None:
+    """Write a GPT with one aligned partition, named after the volume group, to one blank LUN or several."""
+    expected = []
+    for one in block_devices.listed(wwid):
+        # Each is read right before it is written to: the others take their time.
+        (lun,) = _luns_at(host, one, vg, Stage.BLANK, Stage.LABELLED, multipath=multipath)
+        label = () if lun["signatures"] else ("mklabel", "gpt")
+        table = (*label, "mkpart", block_lun.partition_name(vg), "1MiB", "100%", "set", "1", "lvm", "on")
+        host.run("parted", "--script", "--align", "optimal", lun["device"], *table)
+        expected.append(_Expected(lun, {1}))
+    _await_partitions(host, expected)
+
+
+def reread_partitions(host: Host, wwid: str | Sequence[str]) -> None:
+    """Tell this node's kernel about the partitions on LUNs, and wait for their device files. Writes to no LUN."""
+    expected = [_Expected(lun, {part["number"] for part in lun["partitions"]}) for lun in _luns(host, wwid)]
+    bare = [lun["wwid"] for lun, numbers in expected if not numbers]
+    if bare:
+        raise Refused(f"LUN {', '.join(bare)} has no partition", "run this again")
+    unknown = _unknown_to_kernel(expected)
+    for lun, _ in expected:
+        if lun not in unknown and not all(part["device"] for part in lun["partitions"]):
+            _tell_kernel(host, [lun])  # It has them as they were before somebody enlarged them.
+    _await_partitions(host, expected)
+
+
+def pvcreate(host: Host, wwid: str | Sequence[str], vg: str, multipath: bool = True) -> None:
+    """Make the empty partition of one LUN or several a physical volume."""
+    run_lvm(host, "pvcreate", *_partition_devices(host, wwid, vg, Stage.PARTITIONED, multipath))
+
+
+def vgcreate(host: Host, vg: str, wwids: Sequence[str], multipath: bool = True) -> None:
+    """Create a volume group that belongs to this node and is never activated at boot."""
+    groups = volume.report(host)
+    if lvm_report.find_vg(groups, vg):
+        raise Refused(f"there is a volume group {vg} already", "run this again")
+    if not groups["system_id"]:
+        raise Refused(
+            "this node has no system ID, so nothing would keep the other node from using the group",
+            "apply hadb.storage.lvm first (global/system_id_source)",
+        )
+    devices = _partition_devices(host, wwids, vg, Stage.PV, multipath)
+    run_lvm(host, "vgcreate", "--setautoactivation", "n", vg, *devices)
+
+
+def vgextend(host: Host, vg: str, wwids: Sequence[str], multipath: bool = True) -> None:
+    """Add the physical volumes of further LUNs to the volume group."""
+    run_lvm(host, "vgextend", vg, *_partition_devices(host, wwids, vg, Stage.PV, multipath))
+
+
+def no_autoactivation(host: Host, vg: str) -> None:
+    """Keep the volumes of a group from being activated at boot (LVM 2.03.12 or newer)."""
+    run_lvm(host, "vgchange", "--setautoactivation", "n", vg)
+
+
+def lvcreate(host: Host, vg: str, lv: str, size: str | int) -> None:
+    """Create an inactive logical volume without overwriting anything; give it up again where it is not blank."""
+    untouched = ("--activate", "n", "--zero", "n", "--wipesignatures", "n")
+    run_lvm(host, "lvcreate", *untouched, "--name", lv, *storage_size.lvcreate_size(size), vg)
+    found = volume.volume(host, vg, lv)["fs"]
+    if found:
+        run_lvm(host, "lvremove", "--yes", f"{vg}/{lv}")
+        raise Refused(
+            f"the free space of volume group {vg} begins with {found['type']} (uuid {found['uuid']}), "
+            "perhaps a removed volume",
+            f"`vgcfgrestore --list {vg}` shows removed volumes; "
+            "if nobody needs it, make and wipe a volume there by hand",
+        )
+
+
+def mkfs(host: Host, vg: str, lv: str, fstype: str) -> None:
+    """Make a filesystem on a logical volume that holds nothing. An inactive one is active only meanwhile."""
+    before = volume.volume(host, vg, lv)
+    plan = storage_volume.plan_format(before, fstype)
+    if not plan or not before["exists"]:
+        raise Refused(f"{vg}/{lv} cannot be formatted: {before}", "run this again")
+    activate(host, vg, lv)
+    try:
+        if volume.volume(host, vg, lv)["fs"]:
+            raise Refused(f"{vg}/{lv} is not blank any more", "run this again")
+        host.run(*storage_volume.MKFS[fstype], before["device"], timeout=_MKFS_TIMEOUT)
+    finally:
+        if not before["active"]:
+            deactivate(host, vg, lv)
+
+
+def activate(host: Host, vg: str, lv: str) -> None:
+    """Activate a volume. Refused unless its group belongs to this node."""
+    current = volume.volume(host, vg, lv)
+    if not current["local"]:
+        raise Refused(
+            f"volume group {vg} belongs to {current['system_id'] or 'nobody'}, not to this node", ""
+        )
+    run_lvm(host, "lvchange", "--activate", "y", f"{vg}/{lv}")
+
+
+def deactivate(host: Host, vg: str, lv: str) -> None:
+    """Deactivate a volume."""
+    # udev looks into a volume that was just closed. lvchange itself retries for 5 s, so a timeout (1) is no failure.
+    host.run("udevadm", "settle", "--timeout", str(_NODE_TIMEOUT), answers=(0, 1))
+    run_lvm(host, "lvchange", "--activate", "n", f"{vg}/{lv}")
+
+
+def mount(host: Host, vg: str, lv: str, mount_point: str, fstype: str, options: str) -> None:
+    """Activate and mount a volume that Pacemaker does not own; a missing mount point is made."""
+    _refuse_if_managed(vg, mount_point)
+    activate(host, vg, lv)
+    Path(mount_point).mkdir(parents=True, exist_ok=True)
+    host.run("mount", "--types", fstype, "--options", options or "defaults", f"/dev/{vg}/{lv}", mount_point)
+
+
+def umount(host: Host, vg: str, lv: str, mount_point: str) -> None:
+    """Unmount a volume that Pacemaker does not own, if it is mounted there."""
+    _refuse_if_managed(vg, mount_point)
+    if mount_point in volume.volume(host, vg, lv)["mounted_at"]:
+        host.run("umount", mount_point)
+
+
+def _refuse_if_managed(vg: str, mount_point: str) -> None:
+    if volume.managed_by_cluster(vg, mount_point):
+        raise Refused(
+            f"Pacemaker owns volume group {vg} and mount point {mount_point}",
+            "`crm resource stop db` stops and unmounts it",
+        )
+
+
+def _luns(host: Host, wwids: str | Sequence[str]) -> list[Lun]:
     """Return LUNs as they are right now; refuse when this node does not see one of them."""
-    wanted = block_devices.listed(wwid)
+    wanted = block_devices.listed(wwids)
     found = {lun["wwid"]: lun for lun in volume.luns(host, wanted)}
     unseen = [one for one in wanted if one not in found]
     if unseen:
@@ -39,9 +173,9 @@ def _luns(host: Host, wwid):
     return [found[one] for one in wanted]
 
 
-def _at(host: Host, wwid, vg, *stages, multipath=True):
+def _luns_at(host: Host, wwids: str | Sequence[str], vg: str, *stages: Stage, multipath: bool) -> list[Lun]:
     """Return LUNs as they are right now, when each is at one of the stages; refuse otherwise."""
-    luns = _luns(host, wwid)
+    luns = _luns(host, wwids)
     for lun in luns:
         if multipath and not lun["multipath"]:
             raise Refused(
@@ -57,260 +191,50 @@ def _at(host: Host, wwid, vg, *stages, multipath=True):
     return luns
 
 
-def _partition_devices(host: Host, wwid, vg, *stages, multipath=True):
-    luns = _at(host, wwid, vg, *stages, multipath=multipath)
+def _partition_devices(
+    host: Host, wwids: str | Sequence[str], vg: str, stage: Stage, multipath: bool
+) -> list[str]:
+    """Return the device file of each LUN's partition, when all are at that stage; refuse otherwise."""
+    luns = _luns_at(host, wwids, vg, stage, multipath=multipath)
     unknown = [lun["wwid"] for lun in luns if not lun["partitions"][0]["device"]]
     if unknown:
         reread_partitions(host, unknown)
-        luns = _at(host, wwid, vg, *stages, multipath=multipath)
+        luns = _luns_at(host, wwids, vg, stage, multipath=multipath)
     return [lun["partitions"][0]["device"] for lun in luns]
 
 
-def partition(host: Host, wwid, vg, multipath=True):
-    """Write a GPT with one aligned partition for LVM to a blank LUN. Refuses when anything is on it.
+def _unknown_to_kernel(expected: Sequence[_Expected]) -> list[Lun]:
+    """Return the LUNs that lack the device file of a partition, without reading from them."""
+    devices = block.nodes()
 
-    wwid
-        The LUN, or a list of several.
-    vg
-        The volume group it is for; the partition is named after it.
-    multipath
-        Refuse while the LUN has no multipath map.
-    """
-    luns = []
-    for one in block_devices.listed(wwid):
-        # Each right before it is written to: the others take their time.
-        luns += _at(host, one, vg, Stage.BLANK, Stage.LABELLED, multipath=multipath)
-        lun = luns[-1]
-        label = [] if lun["signatures"] else ["mklabel", "gpt"]
-        host.run(
-            "parted",
-            "--script",
-            "--align",
-            "optimal",
-            lun["device"],
-            *label,
-            "mkpart",
-            block_lun.partition_name(vg),
-            "1MiB",
-            "100%",
-            "set",
-            "1",
-            "lvm",
-            "on",
-        )
-    _await_partitions(host, [(lun, {1}) for lun in luns])
+    def numbers_with_file(lun: Lun) -> set[int]:
+        partitions = block_devices.partitions_of(devices, lun)
+        return {number for number, device in partitions.items() if Path(device.path).exists()}
+
+    return [lun for lun, numbers in expected if not numbers <= numbers_with_file(lun)]
 
 
-def reread_partitions(host: Host, wwid):
-    """Tell this node's kernel about the partitions that are on a LUN; changes nothing on it.
-
-    wwid
-        The LUN, or a list of several. ``Refused`` when its partitions have no device files 30 s later.
-    """
-    wanted = [(lun, {part["number"] for part in lun["partitions"]}) for lun in _luns(host, wwid)]
-    bare = [lun["wwid"] for lun, numbers in wanted if not numbers]
-    if bare:
-        raise Refused(f"LUN {', '.join(bare)} has no partition", "run this again")
-    unknown = [lun for lun, _ in _unknown(host, wanted)]
-    for lun, _ in wanted:
-        if lun not in unknown and not all(part["device"] for part in lun["partitions"]):
-            _tell_kernel(host, lun)  # It has them as they were before somebody enlarged them.
-    _await_partitions(host, wanted)
-
-
-def _unknown(host: Host, wanted):
-    """Return of LUNs and the numbers of their partitions those of which the kernel has not all."""
-    devices = volume.nodes(host)
-    return [
-        (lun, numbers)
-        for lun, numbers in wanted
-        if not numbers <= set(volume.partitions_known(host, lun, devices))
-    ]
-
-
-def _await_partitions(host: Host, wanted):
-    # The device files that are waited for, not `udevadm settle`: that waits for every event of the machine, also of
+def _await_partitions(host: Host, expected: Sequence[_Expected]) -> None:
+    # The device files are waited for, not `udevadm settle`: that waits for every event of the machine, also of
     # multipath checking other paths, and fails when they never cease.
-    left = outstanding(
-        lambda: _unknown(host, wanted),
+    unknown = outstanding(
+        lambda: _unknown_to_kernel(expected),
         patience=_NODE_PATIENCE,
         timeout=_NODE_TIMEOUT,
-        nudge=lambda unknown: [_tell_kernel(host, lun) for lun, _ in unknown],
+        nudge=lambda luns: _tell_kernel(host, luns),
     )
-    if left:
+    if unknown:
         raise Refused(
-            f"the kernel does not know the partitions of LUN {', '.join(lun['wwid'] for lun, _ in left)} "
+            f"the kernel does not know the partitions of LUN {', '.join(lun['wwid'] for lun in unknown)} "
             f"after {_NODE_TIMEOUT} s",
             "`dmesg` shows why",
         )
 
 
-def _tell_kernel(host: Host, lun):
-    if lun["multipath"]:
-        # As Debian's 60-kpartx.rules does it, so that the names are the same as after a reboot.
-        host.run("kpartx", "-u", "-n", "-p", "-part", lun["device"])
-    else:
-        host.run("partx", "--update", lun["device"])
-
-
-def pvcreate(host: Host, wwid, vg, multipath=True):
-    """Make the partition of a LUN a physical volume. Refuses when anything is on the partition.
-
-    wwid, vg, multipath
-        As in :func:`partition`.
-    """
-    _lvm(host, "pvcreate", *_partition_devices(host, wwid, vg, Stage.PARTITIONED, multipath=multipath))
-
-
-def vgcreate(host: Host, vg, wwids, multipath=True):
-    """Create a volume group that belongs to this node on the physical volumes of LUNs, never activated at boot.
-
-    vg
-        The new group's name.
-    wwids
-        The LUNs.
-    multipath
-        As in :func:`partition`.
-    """
-    known = volume.report(host)
-    if lvm_report.find_vg(known, vg):
-        raise Refused(f"there is a volume group {vg} already", "run this again")
-    if not known["system_id"]:
-        raise Refused(
-            "this node has no system ID, so nothing would keep the other node from using the group",
-            "apply hadb.storage.lvm first (global/system_id_source)",
-        )
-    devices = _partition_devices(host, wwids, vg, Stage.PV, multipath=multipath)
-    _lvm(host, "vgcreate", "--setautoactivation", "n", vg, *devices)
-
-
-def vgextend(host: Host, vg, wwids, multipath=True):
-    """Add the physical volumes of further LUNs to the volume group.
-
-    vg, wwids, multipath
-        As in :func:`vgcreate`.
-    """
-    _lvm(host, "vgextend", vg, *_partition_devices(host, wwids, vg, Stage.PV, multipath=multipath))
-
-
-def no_autoactivation(host: Host, vg):
-    """Keep the volumes of a group from being activated at boot (LVM 2.03.12 or newer).
-
-    vg
-        The group.
-    """
-    _lvm(host, "vgchange", "--setautoactivation", "n", vg)
-
-
-def lvcreate(host: Host, vg, lv, size):
-    """Create a logical volume and leave it inactive. What was in the group's free space is not overwritten: when
-    something is found there, the volume is given up again and Refused raised.
-
-    vg, lv
-        The group, and the new volume's name.
-    size
-        ``100%FREE``, ``800G``, ``16T`` or bytes.
-    """
-    _lvm(
-        host,
-        "lvcreate",
-        "--activate",
-        "n",
-        "--zero",
-        "n",
-        "--wipesignatures",
-        "n",
-        "--name",
-        lv,
-        *storage_size.lvcreate_size(size),
-        vg,
-    )
-    found = volume.volume(host, vg, lv)["fs"]
-    if found:
-        _lvm(host, "lvremove", "--yes", f"{vg}/{lv}")
-        raise Refused(
-            f"the free space of volume group {vg} begins with {found['type']} (uuid {found['uuid']}), perhaps a removed volume",
-            f"`vgcfgrestore --list {vg}` shows removed volumes; if nobody needs it, make and wipe a volume there by hand",
-        )
-
-
-def mkfs(host: Host, vg, lv, fstype):
-    """Make a filesystem on a logical volume that holds nothing; it is active only meanwhile.
-
-    vg, lv
-        The volume.
-    fstype
-        ``ext4`` or ``xfs``.
-    """
-    before = volume.volume(host, vg, lv)
-    plan = storage_volume.plan_format(before, fstype)
-    if not plan or not before["exists"]:
-        raise Refused(f"{vg}/{lv} cannot be formatted: {before}", "run this again")
-    activate(host, vg, lv)
-    try:
-        if volume.volume(host, vg, lv)["fs"]:
-            raise Refused(f"{vg}/{lv} is not blank any more", "run this again")
-        host.run(*storage_volume.MKFS[fstype], before["device"], timeout=_MKFS_TIMEOUT)
-    finally:
-        if not before["active"]:
-            deactivate(host, vg, lv)
-
-
-def activate(host: Host, vg, lv):
-    """Activate a volume of a group that belongs to this node. Refuses when the group belongs to another one.
-
-    vg, lv
-        The volume.
-    """
-    have = volume.volume(host, vg, lv)
-    if not have["local"]:
-        raise Refused(f"volume group {vg} belongs to {have['system_id'] or 'nobody'}, not to this node", "")
-    _lvm(host, "lvchange", "--activate", "y", f"{vg}/{lv}")
-
-
-def deactivate(host: Host, vg, lv):
-    """Deactivate a volume.
-
-    vg, lv
-        The volume.
-    """
-    # udev looks into a volume that was just closed; lvchange itself retries for 5 s, so a timeout here (1) is no failure.
-    host.run("udevadm", "settle", "--timeout", str(_NODE_TIMEOUT), answers=(0, 1))
-    _lvm(host, "lvchange", "--activate", "n", f"{vg}/{lv}")
-
-
-def mount(host: Host, vg, lv, mount_point, fstype, options):
-    """Activate a volume of this node and mount it; the mount point is made when it is missing.
-
-    Refuses when Pacemaker is configured to own it.
-
-    vg, lv
-        The volume.
-    mount_point
-        The directory.
-    fstype, options
-        ``ext4`` or ``xfs``, and mount options separated by commas; ``""`` for the defaults.
-    """
-    _not_managed(host, vg, mount_point)
-    activate(host, vg, lv)
-    Path(mount_point).mkdir(parents=True, exist_ok=True)
-    host.run("mount", "--types", fstype, "--options", options or "defaults", f"/dev/{vg}/{lv}", mount_point)
-
-
-def umount(host: Host, vg, lv, mount_point):
-    """Unmount a volume. Refuses when Pacemaker is configured to own it.
-
-    vg, lv, mount_point
-        The volume and where it is mounted; nothing happens when it is not.
-    """
-    _not_managed(host, vg, mount_point)
-    if mount_point in volume.volume(host, vg, lv)["mounted_at"]:
-        host.run("umount", mount_point)
-
-
-def _not_managed(host: Host, vg, mount_point):
-    if volume.managed_by_cluster(host, vg, mount_point):
-        raise Refused(
-            f"Pacemaker owns volume group {vg} and mount point {mount_point}",
-            "`crm resource stop db` stops and unmounts it",
-        )
+def _tell_kernel(host: Host, luns: Sequence[Lun]) -> None:
+    for lun in luns:
+        if lun["multipath"]:
+            # As Debian's 60-kpartx.rules does it, so that the names are the same as after a reboot.
+            host.run("kpartx", "-u", "-n", "-p", "-part", lun["device"])
+        else:
+            host.run("partx", "--update", lun["device"])

@@ -6,12 +6,9 @@ import enum
 import json
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused, Unreadable
-
-Lun = Mapping[str, Any]
-"""``{wwid, size, paths, multipath, device, signatures, partitions, holders, mounts, pv}`` (see ``halvm.luns``)."""
 
 # UEFI specification and `sfdisk --list-types`: the GPT partition type "Linux LVM".
 LVM_TYPE = "e6d6d379-f507-44c2-a23c-238f2a3df928"
@@ -27,6 +24,89 @@ _PAIR = re.compile(r'([A-Z:-]+)="((?:[^"\\]|\\.)*)"')
 _KEY = re.compile(r"^\s*(0x[0-9a-f]+)\s*$", re.MULTILINE)
 _HELD = re.compile(r"Key\s*=\s*(0x[0-9a-f]+).*?type = ([^\n]+)", re.DOTALL)
 _HEX = re.compile(r"\\x([0-9a-fA-F]{2})")
+
+
+class Signature(TypedDict):
+    """Something that was recognised at a byte of a device."""
+
+    type: str
+    offset: int
+    device: str
+    uuid: str
+    label: str
+
+
+class TableEntry(TypedDict):
+    """A partition as the table on the LUN has it, in bytes."""
+
+    number: int
+    name: str
+    start: int
+    size: int
+    uuid: str
+    type: str
+
+
+class Partition(TableEntry):
+    """``device`` is ``""`` where the kernel does not know the partition, or not in its length."""
+
+    device: str
+
+
+class Membership(TypedDict):
+    """The physical volume on a LUN. ``vg`` is ``""`` without a group; all are None where LVM does not tell."""
+
+    vg: str | None
+    vg_uuid: str | None
+    uuid: str | None
+
+
+class LunPaths(TypedDict):
+    """Through which devices a node sees a LUN. ``multipath`` is the name of its map, ``device`` the file to use."""
+
+    wwid: str
+    size: int
+    paths: list[str]
+    multipath: str | None
+    device: str
+
+
+class LunUsage(TypedDict):
+    """What the kernel knows without reading a LUN. ``devs`` are the numbers of all its paths, maps and partitions."""
+
+    devs: list[str]
+    holders: list[str]
+    mounts: list[str]
+
+
+class _LunContent(LunUsage):
+    signatures: list[Signature]
+    partitions: list[Partition]
+    pv: Membership | None
+
+
+class LunContent(_LunContent, total=False):
+    """What is on a LUN. ``error`` is why it could not be read."""
+
+    error: str
+
+
+class Lun(LunPaths, LunContent):
+    """A LUN and what is on it."""
+
+
+class Reservation(TypedDict):
+    """Who has reserved a LUN, and how."""
+
+    key: str
+    type: str
+
+
+class Reservations(TypedDict):
+    """The SCSI-3 keys that are registered with a LUN, and its reservation."""
+
+    keys: list[str]
+    held: Reservation | None
 
 
 class Stage(enum.IntEnum):
@@ -47,13 +127,13 @@ def samples(begin: int, end: int) -> list[tuple[int, int]]:
     return first + ([(begin + _BEGINNING + number * step, _PIECE) for number in range(1, _PIECES + 1)] if step > 0 else [])
 
 
-def parse_wipefs(text: str, devices: Mapping[str, str]) -> dict[str, list[dict[str, Any]]]:
+def parse_wipefs(text: str, devices: Mapping[str, str]) -> dict[str, list[Signature]]:
     """Return the signatures that ``wipefs --json --no-act`` found on each device: ``{name: [{type, offset, device, uuid, label}]}``.
 
     devices
         The device file that is told, by the kernel's name, which is what wipefs calls a device.
     """
-    found: dict[str, list[dict[str, Any]]] = {name: [] for name in devices}
+    found: dict[str, list[Signature]] = {name: [] for name in devices}
     try:
         for one in json.loads(text)["signatures"] if text.strip() else []:
             found[one["device"]].append(
@@ -64,12 +144,12 @@ def parse_wipefs(text: str, devices: Mapping[str, str]) -> dict[str, list[dict[s
     return found
 
 
-def parse_partx(text: str) -> list[dict[str, Any]]:
+def parse_partx(text: str) -> list[TableEntry]:
     """Return the partitions that ``partx --bytes --pairs`` printed: ``[{number, name, start, size, uuid, type}]``.
 
     ``start`` and ``size`` are bytes.
     """
-    partitions = []
+    partitions: list[TableEntry] = []
     for line in text.splitlines():
         pairs = {key: _HEX.sub(lambda match: chr(int(match[1], 16)), value) for key, value in _PAIR.findall(line)}
         try:
@@ -82,7 +162,7 @@ def parse_partx(text: str) -> list[dict[str, Any]]:
     return partitions
 
 
-def parse_reservations(keys: str, reservation: str) -> dict[str, Any]:
+def parse_reservations(keys: str, reservation: str) -> Reservations:
     """Return ``{"keys": [...], "held": {"key", "type"} or None}`` from ``mpathpersist``'s two answers.
 
     The words are those of multipath-tools' ``mpathpersist/main.c`` there is no machine format.

@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused, Unreadable
 from hadb_core.process import Result
+from hadb_core.storage.block_lun import Membership
 
 _SYSTEM_ID = re.compile(r"^\s*system ID:[ \t]*(\S*)\s*$", re.MULTILINE)
 _RANGE = re.compile(r"(?P<device>\S+):(?P<first>\d+)-(?P<last>\d+)")
@@ -17,11 +18,74 @@ _RANGE = re.compile(r"(?P<device>\S+):(?P<first>\d+)-(?P<last>\d+)")
 ENV = {"LVM_SUPPRESS_FD_WARNINGS": "1"}
 """The environment in which LVM's commands are run."""
 
-NOTHING: dict[str, Any] = {"installed": False, "system_id": "", "vgs": [], "orphans": []}
+
+class PhysicalVolume(TypedDict):
+    """``name`` is its device file, ``dev`` the device's number, ``pe_start`` the byte at which its extents begin."""
+
+    name: str
+    uuid: str
+    size: int
+    missing: bool
+    dev: str
+    pe_start: int
+
+
+class Segment(TypedDict):
+    """A run of ``extents`` on a physical volume, from ``extent`` on."""
+
+    pv: str
+    extent: int
+    extents: int
+
+
+class LogicalVolume(TypedDict):
+    """``begins`` is its first segment, where LVM tells."""
+
+    name: str
+    uuid: str
+    size: int
+    active: bool
+    begins: Segment | None
+
+
+class VolumeGroup(TypedDict):
+    """``system_id`` is the host that owns it; ``missing`` counts physical volumes."""
+
+    name: str
+    uuid: str
+    system_id: str
+    size: int
+    free: int
+    extent_size: int
+    missing: int
+    exported: bool
+    autoactivation: bool | None
+    pvs: list[PhysicalVolume]
+    lvs: list[LogicalVolume]
+
+
+class Report(TypedDict):
+    """All that LVM knows, also of other hosts' groups. ``system_id`` is this host's; sizes are bytes."""
+
+    installed: bool
+    system_id: str
+    vgs: list[VolumeGroup]
+    orphans: list[PhysicalVolume]
+
+
+class FoundFilesystem(TypedDict):
+    """What blkid has recognised."""
+
+    type: str
+    uuid: str
+    label: str
+
+
+NOTHING: Report = {"installed": False, "system_id": "", "vgs": [], "orphans": []}
 """The report of a node on which LVM is not installed."""
 
 
-def parse_report(text: str, system_id: str) -> dict[str, Any]:
+def parse_report(text: str, system_id: str) -> Report:
     """Return volume groups with their LVs and PVs, and PVs without a group.
 
     text
@@ -41,7 +105,7 @@ def parse_report(text: str, system_id: str) -> dict[str, Any]:
     return {"installed": True, "system_id": system_id, "vgs": groups, "orphans": orphans}
 
 
-def _group(section: Mapping[str, Any]) -> dict[str, Any]:
+def _group(section: Mapping[str, Any]) -> VolumeGroup:
     vg = section["vg"][0]
     segments: dict[str, list[dict[str, Any]]] = {}
     for segment in section.get("seg", []):
@@ -57,14 +121,14 @@ def _group(section: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _pv(pv: Mapping[str, Any]) -> dict[str, Any]:
+def _pv(pv: Mapping[str, Any]) -> PhysicalVolume:
     return {
         "name": pv["pv_name"], "uuid": pv["pv_uuid"], "size": int(pv["pv_size"]), "missing": bool(pv["pv_missing"]),
         "dev": f"{pv['pv_major']}:{pv['pv_minor']}", "pe_start": int(pv["pe_start"]),
     }
 
 
-def _lv(lv: Mapping[str, Any], segments: list[dict[str, Any]]) -> dict[str, Any]:
+def _lv(lv: Mapping[str, Any], segments: list[dict[str, Any]]) -> LogicalVolume:
     first = next((one for one in segments if int(one["seg_start_pe"]) == 0), None)
     place = _RANGE.match(first["seg_pe_ranges"]) if first else None
     return {
@@ -89,7 +153,7 @@ def parse_system_id(text: str) -> str:
     return match[1]
 
 
-def find_vg(report: Mapping[str, Any], name: str) -> dict[str, Any] | None:
+def find_vg(report: Report, name: str) -> VolumeGroup | None:
     """Return the volume group of that name or ``None``; refuse when two have it."""
     found = [vg for vg in report["vgs"] if vg["name"] == name]
     if len(found) > 1:
@@ -100,13 +164,13 @@ def find_vg(report: Mapping[str, Any], name: str) -> dict[str, Any] | None:
     return found[0] if found else None
 
 
-def find_lv(report: Mapping[str, Any], vg: str, lv: str) -> dict[str, Any] | None:
+def find_lv(report: Report, vg: str, lv: str) -> LogicalVolume | None:
     """Return the logical volume or ``None``."""
     group = find_vg(report, vg)
     return next((one for one in group["lvs"] if one["name"] == lv), None) if group else None
 
 
-def pv_of(report: Mapping[str, Any], lun: Mapping[str, Any]) -> dict[str, Any] | None:
+def pv_of(report: Mapping[str, Any], lun: Mapping[str, Any]) -> Membership | None:
     """Return the physical volume on a LUN: ``{vg, vg_uuid, uuid}``, or ``None``.
 
     ``vg`` is ``""`` for one without a group, ``None`` where LVM is not installed or does not show it.
@@ -124,7 +188,7 @@ def pv_of(report: Mapping[str, Any], lun: Mapping[str, Any]) -> dict[str, Any] |
     return {"vg": None, "vg_uuid": None, "uuid": None}
 
 
-def filesystem(probed: Result) -> dict[str, str] | None:
+def filesystem(probed: Result) -> FoundFilesystem | None:
     """Return what ``blkid --probe --output export`` found: ``{type, uuid, label}``, ``None`` for nothing.
 
     blkid ends with 2 for "nothing" and also for "cannot open or read": the caller makes sure that it can.

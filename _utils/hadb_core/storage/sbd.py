@@ -6,7 +6,7 @@ import re
 import struct
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core import timeouts
 
@@ -27,6 +27,57 @@ _HEADER = struct.Struct(">8sBBxxIIIII")
 _MAGIC = b"SBD_SBD_"
 METADATA_BYTES = 2 * 2**20
 """Enough for the header and 255 slots with their mailboxes, in sectors of 4 KiB."""
+
+
+class Header(TypedDict):
+    """The timeouts on SBD's LUN in seconds, and the nodes that have a slot."""
+
+    timeout: int
+    msgwait: int
+    slots: list[str]
+
+
+class SbdLun(TypedDict):
+    """SBD's header on a LUN, and what else is on it or uses it."""
+
+    header: Header | None
+    content: list[str]
+
+
+class Watchdog(TypedDict):
+    """What the kernel says of a watchdog, see :func:`hadb_core.effects.watchdog.described`."""
+
+    software: bool
+    nowayout: bool
+    no_reset: str
+    pretimeout: int
+    min_timeout: int
+    max_timeout: int
+    holder: str
+
+
+class _SbdStatus(TypedDict):
+    wwid: str
+
+
+class SbdStatus(_SbdStatus, total=False):
+    """How a node stands with SBD. ``wwid`` is the LUN that hadb has set sbd up for, or ``""``."""
+
+    # Where sbd is set up or wanted. `active`: the database's volume is active on this node.
+    running: bool
+    active: bool
+    # Where it is set up, and no longer wanted.
+    holds_pacemaker: bool
+    # Where it is wanted.
+    corosync: bool
+    configured: bool
+    other_device: str
+    own_watchdog: str
+    watchdog: Watchdog | None
+    watchdog_in_use: bool
+    path_failover: int
+    lun: SbdLun | None
+    write_error: str
 
 
 @dataclass(frozen=True)
@@ -126,7 +177,7 @@ def wwid_in(device: str) -> str:
     return found[1] if found else ""
 
 
-def header(metadata: bytes) -> dict[str, Any] | None:
+def header(metadata: bytes) -> Header | None:
     """Return ``{"timeout", "msgwait", "slots": [node, ...]}`` from the start of a LUN, None without an SBD header.
 
     The preflight reads it on nodes that have no ``sbd`` yet.

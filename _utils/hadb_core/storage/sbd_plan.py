@@ -1,7 +1,6 @@
 """What keeps a node from running SBD, and the steps that bring it in or take it off. Pure.
 
-``seen`` is always what ``sbd.status`` returns on one node. ``hadb.verify`` can meet the modules of 1.1, which lack
-some keys.
+``seen`` is always what ``sbd.status`` returns on one node.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ def obstacles(node: str, sbd: Wanted, seen: Seen) -> list[Finding]:
             )
         ]
     # The status reports an unsafe watchdog that is in use. A refusal would also stop the run that replaces it.
-    unsafe = () if seen.get("watchdog_in_use", True) else of_watchdog(sbd, seen["watchdog"])
+    unsafe = () if seen["watchdog_in_use"] else of_watchdog(sbd, seen["watchdog"])
     found = (*unsafe, *_of_lun(sbd, seen["lun"]), *_of_daemon(sbd, seen))
     return [Finding(node, CODE, "", what, remedy) for what, remedy in found]
 
@@ -62,7 +61,7 @@ def unproven(node: str, sbd: Wanted | None, seen: Seen) -> list[Finding]:
         what = "sbd does not run, so a poison pill would not reset this node"
     elif node not in (seen["lun"]["header"] or {}).get("slots", ()):
         what = f"sbd has no slot on LUN {sbd.wwid}"
-    elif seen.get("write_error"):
+    elif seen["write_error"]:
         return [Finding(node, CODE, "", *unwritable(sbd, seen["write_error"]))]
     else:
         what = ""

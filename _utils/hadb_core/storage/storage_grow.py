@@ -8,20 +8,29 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused, Unreadable
 from hadb_core.plan import Plan, Step
 from hadb_core.storage.block_lun import Lun, Stage, stage
-from hadb_core.storage.storage_plan import Report, Wanted, chosen, known_vg
+from hadb_core.storage.lvm_report import Report
+from hadb_core.storage.storage_plan import Wanted, chosen, known_vg
 from hadb_core.storage.storage_size import is_relative, to_bytes
 from hadb_core.storage.storage_volume import Volume
 
 RESIZE = {"ext4": ("resize2fs",), "xfs": ("xfs_growfs",)}
 """How each filesystem that hadb offers is grown while it is mounted."""
 
-Sizes = Mapping[str, Mapping[str, int]]
-"""``halvm_grow.sizes``: by WWID how large the array says that a LUN is, and how large the node takes it for."""
+
+class LunSize(TypedDict):
+    """How large the array says that a LUN is, and how large the node takes it for, in bytes."""
+
+    array: int
+    node: int
+
+
+Sizes = Mapping[str, LunSize]
+"""By WWID."""
 
 # The table's copy behind the last partition, and what parted leaves free to align its end.
 _BEHIND = 2**20
@@ -147,7 +156,7 @@ def _may_use_more(volume: Volume, size: str | int) -> bool:
 
 
 def _pv(group: Mapping[str, Any], lun: Lun) -> Mapping[str, Any]:
-    return next(pv for pv in group["pvs"] if pv["uuid"] == lun["pv"]["uuid"])
+    return next(pv for pv in group["pvs"] if lun["pv"] and pv["uuid"] == lun["pv"]["uuid"])
 
 
 def _idle(group: Mapping[str, Any], lun: Lun, room: int) -> bool:

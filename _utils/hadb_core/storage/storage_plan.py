@@ -13,11 +13,10 @@ from typing import Any
 from hadb_core.errors import Refused
 from hadb_core.plan import Plan, Step
 from hadb_core.storage.block_lun import Lun, Stage, stage
-from hadb_core.storage.lvm_report import find_lv, find_vg
+from hadb_core.storage.lvm_report import Report, VolumeGroup, find_lv, find_vg
 from hadb_core.storage.storage_size import is_relative, to_bytes
 
 Wanted = Sequence[Mapping[str, Any]]
-Report = Mapping[str, Any]
 
 
 def staying(wanted: Wanted) -> Wanted:
@@ -129,7 +128,7 @@ def plan_unknown_partitions(luns: Sequence[Lun], wanted: Wanted, multipath: bool
     ))
 
 
-def known_vg(luns: Sequence[Lun], report: Report, wanted: Wanted, vg: str) -> dict[str, Any] | None:
+def known_vg(luns: Sequence[Lun], report: Report, wanted: Wanted, vg: str) -> VolumeGroup | None:
     """Return the volume group called ``vg`` or ``None``; refuse one that is not the cluster's.
 
     It is the cluster's when all its physical volumes lie on wanted LUNs, none is missing and it has an owner.

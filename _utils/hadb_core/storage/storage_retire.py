@@ -7,7 +7,8 @@ from collections.abc import Sequence
 from hadb_core.errors import Refused
 from hadb_core.plan import Plan, Step
 from hadb_core.storage.block_lun import Lun
-from hadb_core.storage.storage_plan import Report, Wanted, known_vg, refuse_elsewhere, staying
+from hadb_core.storage.lvm_report import Report
+from hadb_core.storage.storage_plan import Wanted, known_vg, refuse_elsewhere, staying
 
 
 def plan_retire(luns: Sequence[Lun], report: Report, wanted: Wanted, vg: str) -> Plan:

@@ -3,13 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TypedDict
 
 from hadb_core.errors import Refused
 from hadb_core.plan import Plan, Step
+from hadb_core.storage.lvm_report import FoundFilesystem
 
-Volume = Mapping[str, Any]
-"""``{vg, lv, exists, size, system_id, local, active, device, mounted_at, fs}`` (see ``halvm.volume``)."""
+
+class Volume(TypedDict):
+    """A logical volume on one node. ``system_id`` is the host that owns its group, ``local`` whether that is this one."""
+
+    vg: str
+    lv: str
+    vg_uuid: str | None
+    exists: bool
+    size: int
+    system_id: str
+    local: bool
+    active: bool
+    device: str
+    mounted_at: list[str]
+    fs: FoundFilesystem | None
+
+
+class MountPoint(TypedDict):
+    """``entries`` are the files that a mount would hide; ``resolved`` is the path without symbolic links."""
+
+    exists: bool
+    mounted: bool
+    resolved: str
+    entries: list[str]
+
 
 MKFS = {"ext4": ("mkfs.ext4", "-q", "-e", "remount-ro"), "xfs": ("mkfs.xfs", "-q")}
 """How each filesystem that hadb offers is made."""
@@ -32,12 +56,8 @@ def hidden(path: str, entries: Mapping[str, bool]) -> list[str]:
     return sorted(entries)
 
 
-def plan_mount_point(path: str, found: Mapping[str, Any]) -> Plan:
-    """Return what makes the mount point; refuse one that hides files.
-
-    found
-        ``{"exists", "mounted", "entries", "resolved"}`` (see ``hastorage.directory``).
-    """
+def plan_mount_point(path: str, found: MountPoint) -> Plan:
+    """Return what makes the mount point; refuse one that hides files."""
     if found["resolved"] != path:
         raise Refused(f"{path} leads to {found['resolved']} by a symbolic link, so the cluster cannot mount the volume there",
                       f"make {path} a directory of its own, or set hadb:storage:filesystem:mount_point to {found['resolved']}")
