@@ -58,11 +58,7 @@ def offsite_configured(
         remote = restic.Remote(
             name, password, keep_days, variables, _key() if ssh_key else "", ssh_host_key, append_only
         )
-        settings = remote._asdict()
-        # The service of release 1.1 reads the file too, and fails at a key that it does not know.
-        if not append_only:
-            del settings["append_only"]
-        return json.dumps(settings, sort_keys=True)
+        return json.dumps(remote._asdict(), sort_keys=True)
 
     def plan() -> Plan:
         text, there = wanted(), files.read(path)

@@ -23,6 +23,7 @@ include:
   - hadb.heartbeat
   - hadb.corosync
   - hadb.pacemaker
+  - hadb.migrate
   - hadb.fencing
   - hadb.verify.node
 {% endif %}

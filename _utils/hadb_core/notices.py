@@ -20,8 +20,8 @@ WELL, FIT = "ok", "fit"
 # The attributes that a rule in the CIB reads, and their values.
 HEALTH, PEER_HEALTH = IN_THE_CIB = ("hadb-health", "hadb-peer-health")
 GOOD, DEGRADED, BAD = "good", "degraded", "bad"
-# The settings of all of hadb's services, see pillar/services.py. Up to 1.1 those of backups had a file of their own.
-OF_SERVICE, OF_BACKUP = "/etc/hadb/monitor.json", "/etc/hadb/backup.conf"
+# The settings of all of hadb's services, see pillar/services.py.
+OF_SERVICE = "/etc/hadb/monitor.json"
 OF_COROSYNC = "/etc/corosync/corosync.conf"
 NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
 TOLD = 7

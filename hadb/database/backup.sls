@@ -7,8 +7,7 @@
 {% set backup, systemd = hadb.backup, "/etc/systemd/system/" %}
 {% set units = ["hadb-backup.timer", "hadb-backup.service", "hadb-log.service"] %}
 {% set wanted = backup.directory is defined %}
-{# hadb-log.path is of release 0.1.0. #}
-{% for unit in ["hadb-log.path"] + ([] if wanted else units) if salt["file.file_exists"](systemd ~ unit) %}
+{% for unit in units if not wanted and salt["file.file_exists"](systemd ~ unit) %}
 {% if unit != "hadb-backup.service" %}
 hadb leaves no running {{ unit }}:
   service.dead:
@@ -16,9 +15,6 @@ hadb leaves no running {{ unit }}:
     - enable: False
     - require_in:
       - file: hadb leaves no {{ unit }}
-{% if wanted %}
-      - file: hadb backup has hadb-log.service
-{% endif %}
 {% endif %}
 hadb leaves no {{ unit }}:
   file.absent:
@@ -59,10 +55,4 @@ hadb leaves no metrics of backups:
   file.absent:
     - name: /var/lib/prometheus/node-exporter/hadb-backup.prom
 {% endif %}
-{# Releases up to 1.1 keep the settings there. #}
-hadb leaves no /etc/hadb/backup.conf:
-  file.absent:
-    - name: /etc/hadb/backup.conf
-    - require:
-      - file: hadb services have their settings
 {% endcall %}

@@ -5,7 +5,6 @@ include:
   - hadb.pacemaker.agents
   - hadb.pacemaker.boot_order
   - hadb.pacemaker.service
-  - hadb.pacemaker.fitness
   - hadb.pacemaker.monitor
   - hadb.pacemaker.status
 {% endcall %}

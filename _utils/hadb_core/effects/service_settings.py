@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 from hadb_core import files, notices
+from hadb_core.errors import Refused
 
 
 def read() -> dict[str, Any]:
@@ -13,15 +14,14 @@ def read() -> dict[str, Any]:
     return dict(json.loads(files.read(notices.OF_SERVICE) or "{}"))
 
 
-def of_backups() -> dict[str, Any]:
-    """Return those of backups; none on a site without them."""
+def lack_backups() -> bool:
+    """Return whether they are of a release that kept those of backups elsewhere, as they are early in an upgrade."""
     settings = read()
-    return dict(settings["backup"]) if "backup" in settings else _of_earlier_release()
+    return bool(settings) and "backup" not in settings
 
 
-def _of_earlier_release() -> dict[str, Any]:
-    """Read the file of 1.1 and earlier: in an upgrade the modules arrive before the settings."""
-    lines = (line.partition("=") for line in (files.read(notices.OF_BACKUP) or "").splitlines())
-    kinds: dict[str, Any] = {"nodes": str.split, "log": "False".__ne__}
-    kinds |= dict.fromkeys(("keep", "keep_days", "offsite_every"), int)
-    return {key: kinds.get(key, str)(value) for key, equals, value in lines if equals}
+def of_backups() -> dict[str, Any]:
+    """Return those of backups; none on a site without them. Raises Refused where they do not tell."""
+    if lack_backups():
+        raise Refused(f"{notices.OF_SERVICE} is of an earlier release", "run `salt-run hadb.deploy`")
+    return dict(read().get("backup", {}))

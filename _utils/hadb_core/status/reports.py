@@ -20,7 +20,10 @@ def of_active(run_all: RunAll, node: str) -> list[Finding]:
     if Path(notices.OF_SERVICE).exists() and all(one.code != "storage-stalled" for one in found):
         # Only this node's own attribute: the other node's may be as old as the report that it is to correct.
         found += notices.read(asked(run_all, notices.PEER_STALL))
-    if service_settings.of_backups():
+    if service_settings.lack_backups():
+        # Nothing tells whether the site has backups, so a silent archiver is no finding.
+        found += notices.read(asked(run_all, notices.BACKUP, node))
+    elif service_settings.of_backups():
         said = asked(run_all, notices.BACKUP, node)
         found += notices.read(said) if said else [notices.NO_ARCHIVER]
     return found

@@ -286,11 +286,7 @@ class Host:
             db_server: {"DIRECTORY": "trial"},
             instance: {"STATE": "run", "HOLDER_FILE": "run/holder"},
             mounts: {"FILE": "mountinfo"},
-            notices: {
-                "OF_SERVICE": "settings.json",
-                "OF_BACKUP": "backup.conf",
-                "OF_COROSYNC": "corosync.conf",
-            },
+            notices: {"OF_SERVICE": "settings.json", "OF_COROSYNC": "corosync.conf"},
             option_trial: {"MEMORY": "meminfo", "_ACCEPTED": "accepted", "PACKAGES": "packages"},
             sockets: {"PTRACE_SCOPE": "ptrace_scope"},
             resources: {"CIB_FILE": "cib.xml"},

@@ -7,27 +7,15 @@ import pytest
 from documents import ROOT, document
 from hadb_core import notices
 from hadb_core.backup.store import settings
+from hadb_core.errors import Refused
 from hadb_core.monitor import node
 from hadb_core.pillar import services
-
-OF_1_1 = """# Managed by Salt (hadb). Read by hadb-backup.service, hadb-log.service and the module dbbackup.
-directory=/backup
-keep=14
-keep_days=30
-log=False
-cluster=nova-db
-nodes=db1 db2
-config=/etc/hadb/my.cnf
-datadir=/dbmnt/mysql
-socket=/run/mysqld/mysqld.sock
-offsite_every=900
-"""
+from hadb_core.status import reports
 
 
 @pytest.fixture
 def written(monkeypatch, tmp_path):
     monkeypatch.setattr(notices, "OF_SERVICE", str(tmp_path / "monitor.json"))
-    monkeypatch.setattr(notices, "OF_BACKUP", str(tmp_path / "backup.conf"))
     return lambda name, text: (tmp_path / name).write_text(text)
 
 
@@ -41,11 +29,19 @@ def test_monitor_and_backups_read_the_settings_of_every_example(written, example
     assert "change-me" not in text
 
 
-def test_the_file_of_release_1_1_counts_until_a_run_has_written_the_settings(written):
-    written("backup.conf", OF_1_1)
+def test_the_settings_of_release_1_1_are_not_taken_for_a_site_without_backups(written):
     written("monitor.json", '{"backups": "/backup"}')
-    assert settings.read() == settings.Settings(
-        "/backup", "nova-db", ["db1", "db2"], 30, False, keep=14, datadir="/dbmnt/mysql", offsite_every=900
-    )
+    with pytest.raises(Refused, match="hadb.deploy"):
+        settings.read()
     written("monitor.json", json.dumps(services.settings(document(), "db1")))
     assert settings.read() == settings.Settings(keep_days=7)
+
+
+@pytest.mark.parametrize(
+    ("attribute", "codes"), [("", []), ("[archive-hole] a binlog is missing; back up", ["archive-hole"])]
+)
+def test_with_those_the_status_passes_on_what_the_archiver_reports(written, monkeypatch, attribute, codes):
+    written("monitor.json", '{"backups": "/backup"}')
+    monkeypatch.setattr(reports, "_of_monitor", lambda *_: [])
+    monkeypatch.setattr(reports, "asked", lambda _, name, *__: attribute if name == notices.BACKUP else "")
+    assert [one.code for one in reports.of_active(None, "db1")] == codes
