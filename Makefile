@@ -84,7 +84,7 @@ unit-new: venv
 	$(VENV)/bin/pytest $(REPORT) $(MEASURE) -n 2 --dist loadfile test/unit test/render
 
 # The node's services are measured only in part (docs/development.md), so the rest has a higher floor of its own.
-SERVICES := */dbbackup*.py,*/hadb_core/backup/*,*/hadb_core/monitor/*,*/hadb_core/port/holder.py,*/hadb_core/effects/daemon.py
+SERVICES := */dbbackup*.py,*/hadb_core/ops/backup*,*/hadb_core/ops/*restores.py,*/hadb_core/backup/*,*/hadb_core/monitor/*,*/hadb_core/port/holder.py,*/hadb_core/effects/daemon.py
 
 coverage: venv
 	$(VENV)/bin/coverage report --skip-covered --fail-under=90 $(SOURCES)

@@ -7,7 +7,9 @@ written to afterwards.
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.ops import backup_copies, backup_jobs, backups, restores
+from hadb_core.backup.restore.results import Restored, Undone
+from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET
+from hadb_core.ops import backup_copies, backup_jobs, backup_offsite, backups, database_restores, restores
 from hadb_minion import host
 
 __virtualname__ = "dbbackup"
@@ -21,11 +23,11 @@ def __virtual__() -> str:
 def make(
     directory: str,
     keep: int = 7,
-    config: str = restores.CONFIG,
-    socket: str = restores.SOCKET,
+    config: str = CONFIG,
+    socket: str = SOCKET,
     test: bool = False,
     progress: bool = False,
-) -> dict[str, Any]:
+) -> backups.MakeResult:
     """Back up the database that runs on this node, verify the copy, and apply retention.
 
     directory
@@ -52,7 +54,7 @@ def make(
     return backups.make(host(globals()), directory, keep, config, socket, test, progress)
 
 
-def available(directory: str) -> dict[str, Any]:
+def available(directory: str) -> dict[str, dict[str, Any]]:
     """Return the readable backups in a directory: ``{name: {"cluster", "node", "bytes", "server", ...}}``.
 
     directory
@@ -64,19 +66,19 @@ def available(directory: str) -> dict[str, Any]:
 
         salt 'db*' dbbackup.available /backup
     """
-    return backups.available(host(globals()), directory)
+    return backups.available(directory)
 
 
-def catalog(directory: str, datadir: str = restores.DATADIR) -> dict[str, Any]:
+def catalog(directory: str, datadir: str = DATADIR) -> backups.Catalog:
     """Return what this node could restore.
 
     directory, datadir
         Where backups are kept, and the server's data directory.
 
-    ``backups``: a line for each, and ``rows`` the same in cells; ``skipped``: why others cannot be read; ``windows``: by volume, the times that
-    a point-in-time recovery can reach, as ``[start, end, why not later]`` in seconds since 1970; ``origin``:
-    the volume that a restore on this node means, ``""`` where a backup has to be named; ``kept``: a line for
-    each piece of old data that a restore has left on this node's volume.
+    ``backups``: a line for each, and ``rows`` the same in cells; ``skipped``: why others cannot be read; ``windows``:
+    by volume, the times that a point-in-time recovery can reach, as ``[start, end, why not later]`` in seconds since
+    1970; ``origin``: the volume that a restore on this node means, ``""`` where a backup has to be named; ``kept``: a
+    line for each piece of old data that a restore has left on this node's volume.
 
     CLI Example:
 
@@ -87,7 +89,7 @@ def catalog(directory: str, datadir: str = restores.DATADIR) -> dict[str, Any]:
     return backups.catalog(host(globals()), directory, datadir)
 
 
-def last() -> dict[str, Any]:
+def last() -> dict[str, str]:
     """Return how this node's last backup ended: ``{"at": ISO time, "error": text}``, nothing if it made none.
 
     CLI Example:
@@ -96,10 +98,10 @@ def last() -> dict[str, Any]:
 
         salt 'db*' dbbackup.last
     """
-    return backups.last(host(globals()))
+    return backups.last()
 
 
-def prove(path: str, config: str = restores.CONFIG) -> bool:
+def prove(path: str, config: str = CONFIG) -> bool:
     """Verify a backup's checksums and start a server from a copy of it. Raises with what is wrong.
 
     path
@@ -122,11 +124,11 @@ def copy(
     name: str = "",
     until: str = "",
     remove: bool = False,
-    datadir: str = restores.DATADIR,
-    config: str = restores.CONFIG,
+    datadir: str = DATADIR,
+    config: str = CONFIG,
     test: bool = False,
     progress: bool = False,
-) -> dict[str, Any]:
+) -> backup_copies.Copied:
     """Start a read-only server without network from a backup, beside the live one. It ends after a day.
 
     directory, name, until, datadir, config, test, progress
@@ -149,7 +151,7 @@ def copy(
 
 
 @arguments.checked
-def offsite(test: bool = False, new_repository: bool = False) -> dict[str, Any]:
+def offsite(test: bool = False, new_repository: bool = False) -> backup_offsite.Sent:
     """Copy this cluster's backups and binlogs to its restic repository. Call it on the node that has the volume.
 
     test
@@ -166,11 +168,11 @@ def offsite(test: bool = False, new_repository: bool = False) -> dict[str, Any]:
 
         salt db1 dbbackup.offsite
     """
-    return backup_copies.offsite(host(globals()), test, new_repository)
+    return backup_offsite.offsite(host(globals()), test, new_repository)
 
 
 @arguments.checked
-def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dict[str, Any]:
+def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> backup_offsite.Fetched:
     """Add to the backup directory what a snapshot in the restic repository has and it lacks.
 
     snapshot
@@ -187,7 +189,7 @@ def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> dic
 
         salt db1 dbbackup.fetch
     """
-    return backup_copies.fetch(host(globals()), snapshot, test, progress)
+    return backup_offsite.fetch(host(globals()), snapshot, test, progress)
 
 
 @arguments.checked
@@ -195,16 +197,16 @@ def restore(
     directory: str,
     name: str = "",
     replace: bool = False,
-    datadir: str = restores.DATADIR,
+    datadir: str = DATADIR,
     mount_point: str = "/dbmnt",
     user: str = "mysql",
-    config: str = restores.CONFIG,
-    socket: str = restores.SOCKET,
+    config: str = CONFIG,
+    socket: str = SOCKET,
     until: str = "",
     test: bool = False,
     progress: bool = False,
     allow_damaged: bool = False,
-) -> dict[str, Any]:
+) -> Restored:
     """Restore all that a backup holds, accounts included. Call it on the node that has the volume.
 
     directory, name
@@ -257,14 +259,14 @@ def restore(
 @arguments.checked
 def undo(
     directory: str,
-    datadir: str = restores.DATADIR,
+    datadir: str = DATADIR,
     mount_point: str = "/dbmnt",
-    socket: str = restores.SOCKET,
+    socket: str = SOCKET,
     test: bool = False,
     dump: str = "",
     allow_damaged: bool = False,
     remove: bool = False,
-) -> dict[str, Any]:
+) -> Undone:
     """Bring back the data that the last whole restore has put aside. Called again, it undoes that, or finishes it.
 
     directory, datadir, mount_point, socket, test
@@ -297,13 +299,13 @@ def restore_database(
     database: str | list[str],
     name: str = "",
     replace: bool = False,
-    config: str = restores.CONFIG,
-    socket: str = restores.SOCKET,
+    config: str = CONFIG,
+    socket: str = SOCKET,
     test: bool = False,
     progress: bool = False,
     until: str = "",
     allow_damaged: bool = False,
-) -> dict[str, Any]:
+) -> Restored:
     """Restore one database or several, on the node where the server runs; all others stay as they are.
 
     directory, name, config, socket, test, progress, until
@@ -326,7 +328,7 @@ def restore_database(
 
         salt db1 dbbackup.restore_database /backup glance
     """
-    return restores.restore_database(
+    return database_restores.restore_database(
         host(globals()),
         directory,
         database,
@@ -342,7 +344,7 @@ def restore_database(
 
 
 @arguments.checked
-def running(wait: int = 0) -> dict[str, str]:
+def running(wait: int = 0) -> backup_jobs.RunningWork:
     """Return the backup or restore that runs on this node as ``{"found": ..., "remedy": ...}``, nothing if none does.
 
     wait

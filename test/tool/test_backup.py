@@ -153,10 +153,9 @@ def test_backup_and_binlogs_of_format_1_are_restored_to_a_moment(site):
     site.archive()
     site.lose_volume()
     site.upgrade()
-    assert site.call("dbbackup.logged", PLACE, site.call("dbbackup.available", PLACE)[name]["log"])
+    assert site.call("dbbackup.available", PLACE)[name]["log"]
     site.restore(moment)
     assert site.rows() == [1, 2, 3, 4]
-    assert site.call("dbbackup.follow", PLACE) == {"place": f"{PLACE}/{site.timeline()}", "first": site.log()}
     (site.share / name / "shop/sold.ibd").unlink()
     with pytest.raises(Failed, match="damaged.*shop.sold"):
         site.restore(name=name)

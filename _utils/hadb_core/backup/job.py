@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import sys
 from pathlib import Path
-from typing import Any
+from typing import TypedDict
 
 from hadb_core.backup.restore import side, staging
 from hadb_core.backup.save import expiring, making
@@ -17,7 +17,17 @@ from hadb_core.process import RunAll, directly
 _VERSION = "SELECT JSON_OBJECT('version', VERSION());\n"
 
 
-def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> dict[str, Any]:
+class Made(TypedDict, total=False):
+    """A new backup, the names of those that were ``removed``, and a line for each of its ``damaged`` tables."""
+
+    name: str
+    bytes: int
+    seconds: float
+    removed: list[str]
+    damaged: list[str]
+
+
+def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> Made:
     """Back up the server at the site's socket, and return the result of ``dbbackup.make``."""
     volume = instance.running(run_all, site.socket)
     turn.take(Path(settings.LOCK), within=0)
@@ -27,8 +37,13 @@ def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> di
         removed = expiring.make_room(site, volume, tell)
         made = making.make(run_all, site, volume, site.config, server, tell)
         removed += expiring.expire(site, volume, max(1, site.keep))
-    told = {key: made[key] for key in ("name", "bytes", "seconds")}
-    return {**told, "removed": removed, "damaged": manifest.damage(made)}
+    return {
+        "name": made["name"],
+        "bytes": made["bytes"],
+        "seconds": made["seconds"],
+        "removed": removed,
+        "damaged": manifest.damage(made),
+    }
 
 
 def main() -> None:

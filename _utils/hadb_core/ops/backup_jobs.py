@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from typing import TypedDict
+
 from hadb_core.backup.store import holder
 from hadb_core.effects import turn
 from hadb_core.host import Host, remote
 
 
+class RunningWork(TypedDict, total=False):
+    """The fields of ``holder.Work``; none where nothing runs."""
+
+    found: str
+    remedy: str
+
+
 @remote("dbbackup.running")
 @turn.scope()
-def running(host: Host, wait: int = 0) -> dict[str, str]:
-    """Return the backup or restore that runs on this node as ``{"found": ..., "remedy": ...}``, nothing if none does.
-
-    wait
-        Seconds to wait at most for its end.
-    """
-    work = holder.take_or_name(__salt__, host.minion_id, "looks for a backup", wait)
-    return work._asdict() if work else {}
+def running(host: Host, wait: int = 0) -> RunningWork:
+    """Return the backup or restore that still runs on this node after ``wait`` seconds."""
+    work = holder.take_or_name(host, "looks for a backup", wait)
+    return {"found": work.found, "remedy": work.remedy} if work else {}

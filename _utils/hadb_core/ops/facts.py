@@ -407,7 +407,7 @@ def _configuration(host: Host, settings: Settings) -> list[dict[str, str]]:
 def _backup(host: Host, settings: Settings) -> dict[str, Any]:
     logged = settings["backup"].get("log")
     unsaved = backups.unsaved(host, settings["database"]["socket"]) if logged else []
-    return {"last": backups.last(host), "unsaved": unsaved}
+    return {"last": backups.last(), "unsaved": unsaved}
 
 
 def _switchover(host: Host, settings: Settings) -> dict[str, Any]:

@@ -375,7 +375,7 @@ def _keep_backups_off(host: Host, purpose, force):
     waited for nor killed: one that hangs on its share cannot be.
     """
     try:
-        work = holder.take_or_name(__salt__, host.minion_id, purpose)
+        work = holder.take_or_name(host, purpose)
     except OSError:
         # With a full /run no backup gets the turn either, and the database must still be movable.
         return {}

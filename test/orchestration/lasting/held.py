@@ -9,6 +9,7 @@ from typing import Any
 
 from hadb_core.backup.store import progress, settings
 from hadb_core.effects import turn
+from hadb_minion import host
 
 _SETTLED = {"settled": True, "lacking": []}
 
@@ -21,7 +22,7 @@ def _last(name: str, tell: bool = False) -> None:
     place = Path(__opts__["hadb_pretend"])
     (place / f"begun {name}").touch()
     while (place / "hold").exists():
-        progress.teller(__salt__, tell)(f"still at the {name}")
+        progress.teller(host(globals()), tell)(f"still at the {name}")
         time.sleep(0.5)
     (place / f"ended {name}").touch()
 

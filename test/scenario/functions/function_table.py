@@ -34,7 +34,7 @@ BY_THE_RUNNER = (
 # What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py, test_sbd.py and test_sites.py.
 BY_OTHER_TESTS = (
     "dbbackup.copy", "dbbackup.offsite", "dbbackup.fetch", "dbbackup.offsite_configured",
-    "dbbackup.follow", "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
+    "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
     "pacemaker.adoption_begun", "pacemaker.adopted", "pacemaker.begin_adoption", "hadb.adoption", "hadb.adoptable",
     "dbliving.server", "dbliving.adoption", "dbtrial.variables", "dbtls.status", "dbtls.install", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",

@@ -7,16 +7,17 @@ import ctypes
 import json
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from hadb_core import files
+from hadb_core import files, waiting
 from hadb_core.backup.store import binlog, instance, timelines
 from hadb_core.backup.store.timelines import History, Timeline
 from hadb_core.database import db_datadir
-from hadb_core.effects import journal
+from hadb_core.effects import cluster, db_client, journal
 from hadb_core.errors import HadbError, Refused
+from hadb_core.process import RunAll
 from hadb_core.resources import SERVER
 
 _STOP, _START = 300, 600  # s
@@ -29,19 +30,15 @@ class NoStart(HadbError):
 
 
 class Server:
-    """The cluster's database server on this node.
+    """The cluster's database server on this node."""
 
-    functions
-        ``__salt__`` of the calling module.
-    """
-
-    def __init__(self, functions: Mapping[str, Any], socket: str) -> None:
-        self._salt, self.socket = functions, socket
+    def __init__(self, run_all: RunAll, socket: str) -> None:
+        self._run_all, self.socket = run_all, socket
         self.downtime = 0.0
 
     def refuse_held(self) -> None:
         """Raise Refused where Pacemaker would not stop and start it."""
-        state = self._salt["pacemaker.status"]()
+        state = cluster.status(self._run_all)
         if not state["running"] or not state["resources"].get(SERVER, {}).get("managed"):
             raise Refused(f"Pacemaker does not manage {SERVER}", "`salt-run hadb.status` says why")
 
@@ -51,48 +48,48 @@ class Server:
         began, seen = time.monotonic(), self._failures()
         journal.note("hadb.restore", "the data is exchanged")
         try:
-            self._salt["pacemaker.stop"](SERVER, timeout=0)
+            cluster.stop(self._run_all, SERVER, timeout=0)
             # The socket is cheap to look at, and the last thing to go.
             _wait(lambda: not Path(self.socket).exists(), 5)
-            if not _wait(lambda: not self._salt["pacemaker.status"]()["resources"][SERVER]["active"], _STOP):
+            if not _wait(lambda: not cluster.status(self._run_all)["resources"][SERVER]["active"], _STOP):
                 raise HadbError(f"the database has not stopped within {_STOP} s; its data is unchanged")
             yield
             if seen:
                 # Where the old data was damaged, no node would try again. No action may meet the cleanup.
                 self.settle()
-                self._salt["pacemaker.cleanup"](SERVER, timeout=0)
+                cluster.cleanup(self._run_all, SERVER, timeout=0)
         finally:
-            self._salt["pacemaker.start"](SERVER, timeout=0)
+            cluster.start(self._run_all, SERVER, timeout=0)
         self._await_start(seen)
         self.downtime = round(time.monotonic() - began, 1)
-        self._salt["pacemaker.settled"](_STOP, [SERVER])
+        cluster.settled(self._run_all, _STOP, [SERVER])
 
     def start(self) -> None:
         """Start it, unless it runs. Raises :class:`NoStart`, also for a start that has failed before."""
-        self._salt["pacemaker.start"](SERVER, timeout=0)
+        cluster.start(self._run_all, SERVER, timeout=0)
         self._await_start([])
 
     def settle(self) -> None:
         """Wait until Pacemaker has nothing left to do."""
-        self._salt["pacemaker.settled"](_STOP, [])
+        cluster.settled(self._run_all, _STOP, [])
 
     def _await_start(self, seen: list[Any]) -> None:
         if not _wait(lambda: self._has_started(seen), _START):
             raise NoStart(f"the server has not started within {_START} s")
 
     def _has_started(self, seen: list[Any]) -> bool:
-        if _wait(lambda: self._salt["dbinstance.ping"](self.socket), 3):
+        if _wait(lambda: db_client.ping(self._run_all, self.socket), 3):
             return True
         for failure in self._failures():
             if failure not in seen:
                 raise NoStart(f"the server does not start on {failure['node']}: {failure['reason']}")
         # Perhaps on the other node.
-        there = self._salt["pacemaker.status"]()["resources"][SERVER]
+        there = cluster.status(self._run_all)["resources"][SERVER]
         return bool(there["active"] and there["role"] == "Started")
 
     def _failures(self) -> list[Any]:
         return [
-            one for one in self._salt["pacemaker.status"]()["failures"] if one["operation"].startswith(SERVER)
+            one for one in cluster.status(self._run_all)["failures"] if one["operation"].startswith(SERVER)
         ]
 
 
@@ -131,9 +128,4 @@ def put_in_place(
 
 
 def _wait(is_true: Callable[[], object], seconds: float) -> bool:
-    deadline = time.monotonic() + seconds
-    while not is_true():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(_PAUSE)
-    return True
+    return any(is_true() for _ in waiting.polls(seconds, _PAUSE))

@@ -6,9 +6,9 @@ import contextlib
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any
 
 from hadb_core.backup.restore import catching_up, staging
+from hadb_core.backup.restore.results import Exchanged
 from hadb_core.backup.routes.recovery import Recovery
 from hadb_core.backup.routes.route import Route
 from hadb_core.backup.servers import trial
@@ -121,7 +121,12 @@ class Replacement:
                 "stop the busiest of them, then restore again",
             )
 
-    def exchange(self, tell: progress.Tell) -> dict[str, Any]:
+    @property
+    def followed_through(self) -> float | None:
+        """The moment up to which the loaded tables have got the clients' commits; ``None`` without :meth:`follow`."""
+        return self._following[1].through if self._following else None
+
+    def exchange(self, tell: progress.Tell) -> Exchanged:
         """Put the new tables in place. Returns ``old``, ``old_bytes``, ``downtime`` and ``contents``."""
         name, schemas = kept.fresh(self._live, self._databases)
         self._old, half_loaded = name, unfinished.read(self._volume.path)
@@ -164,7 +169,6 @@ class Replacement:
             "old_bytes": kept.size(self._volume.path, old),
             "downtime": downtime,
             "contents": self._contents(old),
-            **({"through": self._following[1].through} if self._following else {}),
         }
 
     def _late_rows(self) -> tuple[bytes, Iterator[row_events.Rows]]:
@@ -261,7 +265,7 @@ class Replacement:
             server.rows(";\n".join(loads.end(name, name in there) for name in repaired))
             unfinished.write(self._volume.path, {name: record[name] for name in record.keys() - repaired})
 
-    def _contents(self, old: Sequence[kept.Record]) -> dict[str, dict[str, Any]]:
+    def _contents(self, old: Sequence[kept.Record]) -> dict[str, census.Change]:
         schemas = {one.schema: one.database for one in old}
         counted = census.take(self._run_all, self._socket, schemas, may_be_damaged=True) if old else {}
         before = counted and {

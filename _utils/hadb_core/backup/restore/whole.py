@@ -6,11 +6,11 @@ import contextlib
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
 
 from hadb_core import files, untrusted
 from hadb_core.backup.restore import catching_up, exchange, replaced, staging
 from hadb_core.backup.restore.admission import Admission
+from hadb_core.backup.restore.results import Exchanged
 from hadb_core.backup.routes.recovery import LATEST, Recovery
 from hadb_core.backup.routes.route import Route
 from hadb_core.backup.save import archive
@@ -69,10 +69,12 @@ class Restore:
         ):
             yield
 
-    def finish(self, route: Route, until: float | None, user: str, access: Admission) -> dict[str, Any]:
+    def finish(
+        self, route: Route, until: float | None, user: str, access: Admission
+    ) -> tuple[Exchanged, float]:
         """Put the staged copy in the place of the live data.
 
-        Returns ``old``, ``downtime``, ``through`` and ``contents``.
+        Returns ``old``, ``downtime`` and ``contents``, and the moment that the data is of.
         """
         is_encrypted = bool((here := self._look()) and catching_up.is_encrypted(here))
         is_readable = not is_encrypted or bool(db_client.ping(self._run_all, self._server.socket))
@@ -128,7 +130,7 @@ class Restore:
         except exchange.NoStart as error:
             raise HadbError(f"{error}. {self._rolled_back()}") from None
         contents = census.compared(before, self._census(bool(route.backup.damaged())))
-        return {**done, "old": self._way_back(done["old"]), "through": route.through, "contents": contents}
+        return {**done, "old": self._way_back(done["old"]), "contents": contents}, route.through
 
     def put_aside(self) -> Instance:
         """Return the instance that the last restore has replaced. Raises Refused where it is gone."""
@@ -138,7 +140,7 @@ class Restore:
         """Return whether the data in place is that of an undo which was interrupted."""
         return os.path.lexists(self._volume.datadir / _UNDOING)
 
-    def undo(self, access: Admission) -> dict[str, Any]:
+    def undo(self, access: Admission) -> Exchanged:
         """Put what :meth:`put_aside` finds back in place; return ``old``, ``downtime`` and ``contents``."""
         self.warnings += access.to_old_data(self.put_aside().volume, self._config)
         # Only now: a crash recovery begins a binlog.
@@ -148,7 +150,7 @@ class Restore:
             done = self._put_back(before)
             return {**done, "contents": census.compared(counted, self._census())}
 
-    def finish_undo(self) -> dict[str, Any]:
+    def finish_undo(self) -> Exchanged:
         """Start the server on the data that an interrupted undo has put in place; return ``old`` and ``contents``."""
         with self._ending_undo():
             self._server.start()
@@ -168,7 +170,7 @@ class Restore:
             raise
         (self._volume.datadir / _UNDOING).unlink(missing_ok=True)
 
-    def _put_back(self, before: Instance) -> dict[str, Any]:
+    def _put_back(self, before: Instance) -> Exchanged:
         own = [path for path in before.logs if path.is_relative_to(before.volume.datadir)]
         end = binlog.Position(binlog.number(own[-1].name), binlog.glance(own[-1]).end) if own else None
         datadir, here = self._volume.datadir, self._look()
@@ -204,7 +206,7 @@ class Restore:
             return f"The old data is serving again; the restored data is in {undone['old']}"
         return f"What to do: {UNDO} brings the old data back"
 
-    def _exchange(self, new: instance.Volume, ready: Callable[[], Timeline]) -> dict[str, Any]:
+    def _exchange(self, new: instance.Volume, ready: Callable[[], Timeline]) -> Exchanged:
         """Stop, exchange, start. The share is not used in between: it may hang."""
         self._tell("Stopping the database to exchange its data")
         datadir = self._volume.datadir

@@ -8,7 +8,7 @@ import math
 import shlex
 import time
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
 from hadb_core import files
 from hadb_core.backup.routes import flaws
@@ -39,6 +39,50 @@ class Window(NamedTuple):
         """The same for people, in whole seconds."""
         end = f"{told(self.end)}; then {self.hole}" if self.hole else told(self.end)
         return f"from {told(min(math.ceil(self.start), self.end))} to {end}"
+
+
+class Summary(TypedDict):
+    """What a backup directory can restore.
+
+    backups, rows
+        By name a line for each backup, and the same in cells.
+    skipped
+        By name why others cannot be read.
+    origin
+        The volume that a restore on this node means; ``""`` where a backup has to be named.
+    windows
+        By volume, each as the list of a :class:`Window`'s fields.
+    """
+
+    backups: dict[str, str]
+    rows: dict[str, list[str]]
+    skipped: dict[str, str]
+    origin: str
+    windows: dict[str, list[list[Any]]]
+
+
+class Report(TypedDict, total=False):
+    """The route that a restore or a copy has taken.
+
+    name, origin, damaged
+        Of its backup.
+    through
+        The moment that the data is of, in seconds since 1970.
+    latest, incomplete
+        No commit is left out; a setting has kept commits out of the binlog.
+    half_restored, stops_early
+        As ``half_loaded`` and ``stops_early`` of a route.
+    """
+
+    name: str
+    origin: str
+    through: float
+    latest: bool
+    incomplete: bool
+    half_restored: list[str]
+    damaged: list[str]
+    stops_early: bool
+    warnings: list[str]
 
 
 class Recovery:
@@ -97,7 +141,7 @@ class Recovery:
                 self.skipped[route.backup.name] = str(damage)
         raise Refused(f"the backup is damaged{self._skipped()}", f"name another one; {LIST}")
 
-    def summary(self) -> dict[str, Any]:
+    def summary(self) -> Summary:
         """Return what ``dbbackup.catalog`` does."""
         origin = ""
         with contextlib.suppress(Refused):
@@ -166,7 +210,7 @@ class Recovery:
 
     def report(
         self, route: Route, until: float | str | None, warnings: list[str], databases: Sequence[str] = ()
-    ) -> dict[str, Any]:
+    ) -> Report:
         """Return what every kind of restore answers of its route; ``databases`` if it is only of some."""
         half = {name: load for name, load in route.half_loaded.items() if name in databases or not databases}
         omissions = self._omissions(route) if until else []
@@ -310,7 +354,7 @@ class Recovery:
             raise Refused(
                 f"no backup belongs to the database's current timeline{self._skipped()}", f"name one; {LIST}"
             )
-        return Route(found[0], [], found[0].timeline, found[0].position, found[0].copied)
+        return Route.of_backup(found[0])
 
     def _through(self, commit: str, backups: list[Backup], name: str, on: Sequence[str]) -> Iterator[Route]:
         filesystem = self._origin_of(backups[0], LATEST) if name else self.origin()
@@ -389,7 +433,7 @@ class Recovery:
         return self._along(logs, backup, timelines.legs(self.history, backup, target), until)
 
     def _along(self, logs: continuity.Logs, backup: Backup, legs: list[timelines.Leg], until: float) -> Route:
-        route = Route(backup, [], backup.timeline, backup.position, backup.copied)
+        route = Route.of_backup(backup)
         for leg in legs:
             got = logs.follow(leg, LATEST if leg.stop else until, sealed="format" in backup.about)
             through = max(got.through, backup.copied, timelines.began(self.history, leg.timeline))

@@ -32,3 +32,8 @@ class Route(NamedTuple):
     half_loaded: Mapping[str, loads.Load] = {}
     stops_early: bool = False
     unrepeatable: tuple[Unrepeatable, ...] = ()
+
+    @classmethod
+    def of_backup(cls, backup: Backup) -> Route:
+        """Return the route that replays nothing."""
+        return cls(backup, [], backup.timeline, backup.position, backup.copied)

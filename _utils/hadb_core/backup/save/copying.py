@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import re
-import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from hadb_core import files
+from hadb_core import files, waiting
 from hadb_core.backup.save import strays, table_files
 from hadb_core.backup.servers import hot_copy, trial
 from hadb_core.backup.servers.connection import Table
@@ -144,17 +143,14 @@ class Copying:
         return later._replace(end=end), locked
 
     def _binlogs(self, leg: timelines.Leg) -> list[binlog.Segment]:
-        deadline = time.monotonic() + _ARCHIVING
-        while True:
+        for _ in waiting.polls(_ARCHIVING, pause=1):
             found = continuity.Logs(share.catalog(self._site.directory), self._look()).follow(
                 leg, resumes=True
             )
             if found.end == leg.stop and not found.hole:
                 return found.segments
-            if time.monotonic() > deadline:
-                why = found.hole or "the binlog cannot be read up to the last of them"
-                raise HadbError(f"{_NOT_REPLAYED}: {why}")
-            time.sleep(1)
+        why = found.hole or "the binlog cannot be read up to the last of them"
+        raise HadbError(f"{_NOT_REPLAYED}: {why}")
 
     def _seen(self, tables: Collection[Table]) -> Copy:
         """Return what the server says now, after the copy's moment; ``tables`` are those that it had before."""

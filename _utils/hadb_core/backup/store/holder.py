@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from hadb_core import files
 from hadb_core.backup.store import settings
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
+from hadb_core.host import Host
 
 _SERVICE = "hadb-backup.service"
 _CALLED = {
@@ -36,28 +36,26 @@ class Work(NamedTuple):
         )
 
 
-def take_or_name(functions: Mapping[str, Any], minion: str, purpose: str, within: float = 0) -> Work | None:
+def take_or_name(host: Host, purpose: str, within: float = 0) -> Work | None:
     """Take the turn, so that no backup or restore can begin, or return the work that has it.
 
-    functions
-        ``__salt__`` of the calling module.
     purpose
         What a backup that comes too late is told that this process does.
     """
     try:
         turn.take(Path(settings.LOCK), max(within, _MOMENT), poll=0.1, purpose=purpose)
     except turn.Taken as taken:
-        what, end = _named(functions, minion, taken.pid)
-        wait = f"`salt {minion} dbbackup.running wait=3600` waits for it"
-        return Work(f"{what} on {minion} ({taken.holder})", f"{wait}, {end} ends it" if end else wait)
+        what, end = _named(host, taken.pid)
+        wait = f"`salt {host.minion_id} dbbackup.running wait=3600` waits for it"
+        return Work(f"{what} on {host.minion_id} ({taken.holder})", f"{wait}, {end} ends it" if end else wait)
     return None
 
 
-def _named(functions: Mapping[str, Any], minion: str, pid: int) -> tuple[str, str]:
+def _named(host: Host, pid: int) -> tuple[str, str]:
     """Return what a process does, and the command that ends it."""
     if f"/{_SERVICE}" in (files.read(f"/proc/{pid}/cgroup") or ""):
         return "the scheduled backup", f"`systemctl stop {_SERVICE}` there"
-    for job in functions["saltutil.running"]():
+    for job in host.jobs():
         if job.get("pid") == pid and job["fun"] in _CALLED:
-            return _CALLED[job["fun"]], f"`salt {minion} saltutil.kill_job {job['jid']}`"
+            return _CALLED[job["fun"]], f"`salt {host.minion_id} saltutil.kill_job {job['jid']}`"
     return "a run of hadb", ""

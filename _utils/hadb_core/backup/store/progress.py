@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
-from typing import Any
+from collections.abc import Callable
 
-from hadb_core.resources import PROGRESS
+from hadb_core.host import Host
 
 Tell = Callable[[str], object]
 _EVERY = 5  # s
 
 
-def teller(functions: Mapping[str, Any], wanted: bool) -> Tell:
-    """Return what sends a line to the runner that waits on the master; ``functions`` is ``__salt__``."""
-    return lambda line: wanted and functions["event.fire_master"]({"line": line}, PROGRESS)
+def silent(_line: str) -> None:
+    """Tell nobody."""
+
+
+def teller(host: Host, wanted: bool) -> Tell:
+    """Return what sends a line to the runner that waits on the master, if one has asked for that."""
+    return host.progress if wanted else silent
 
 
 class Meter:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.backup.servers import trial
 from hadb_core.backup.tables import kept
@@ -30,6 +30,24 @@ _OF_THE_SITE = (
 )
 
 
+class Totals(TypedDict):
+    """A database's tables and rows; of its tables so many are ``unread``, and so many ``uncounted`` or only in part."""
+
+    tables: int
+    rows: int
+    unread: int
+    uncounted: int
+
+
+class Change(TypedDict):
+    """What a restore has done to one database. A side is ``None`` where the server did not tell."""
+
+    before: Totals | None
+    after: Totals | None
+    gone: list[str]
+    emptied: list[str]
+
+
 def take(
     run_all: RunAll, socket: str, databases: Collection[str] = (), *, may_be_damaged: bool = False
 ) -> Census | None:
@@ -50,9 +68,9 @@ def take(
     return found
 
 
-def compared(before: Census | None, after: Census | None) -> dict[str, dict[str, Any]]:
+def compared(before: Census | None, after: Census | None) -> dict[str, Change]:
     """Return for each database its ``before`` and ``after``, and the tables that are ``gone`` or ``emptied``."""
-    result = {}
+    result: dict[str, Change] = {}
     for name in sorted({*(before or ()), *(after or ())}):
         old, new = (None if census is None else census.get(name, {}) for census in (before, after))
         comparable = {} if old is None or new is None else old
@@ -67,10 +85,11 @@ def compared(before: Census | None, after: Census | None) -> dict[str, dict[str,
     return result
 
 
-def line(change: Mapping[str, Any]) -> str:
+def line(change: Change) -> str:
     """Return one database of :func:`compared` for people."""
-    parts = [f"{when}: {_described(change[when])}" for when in ("before", "after")]
-    parts += [f"{what}: {first_few(change[what], 10)}" for what in ("gone", "emptied") if change[what]]
+    parts = [f"before: {_described(change['before'])}", f"after: {_described(change['after'])}"]
+    lost = {"gone": change["gone"], "emptied": change["emptied"]}
+    parts += [f"{how}: {first_few(tables, 10)}" for how, tables in lost.items() if tables]
     return "; ".join(parts)
 
 
@@ -86,7 +105,7 @@ def _counts(run_all: RunAll, socket: str, tables: list[dict[str, Any]]) -> dict[
     return {row["table"]: row["rows"] for row in db_facts.rows(said.out, client[0])}
 
 
-def _totals(tables: Mapping[str, int | None] | None) -> dict[str, int] | None:
+def _totals(tables: Mapping[str, int | None] | None) -> Totals | None:
     if tables is None:
         return None
     counts = list(tables.values())
@@ -98,7 +117,7 @@ def _totals(tables: Mapping[str, int | None] | None) -> dict[str, int] | None:
     }
 
 
-def _described(totals: Mapping[str, int] | None) -> str:
+def _described(totals: Totals | None) -> str:
     if totals is None:
         return "unknown"
     if not totals["tables"]:

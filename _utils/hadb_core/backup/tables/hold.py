@@ -9,9 +9,9 @@ locked. It renames the first to the second, so it fails as a whole unless that s
 from __future__ import annotations
 
 import contextlib
-import time
 from collections.abc import Collection, Iterator, Sequence
 
+from hadb_core import waiting
 from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.database.db_sql import identifier, text
 from hadb_core.effects.unfinished import WORK
@@ -107,15 +107,13 @@ def _gate(databases: Collection[str]) -> tuple[str, str]:
 
 
 def _is_locked_within(socket: str, table: str, seconds: int) -> bool:
-    deadline = time.monotonic() + seconds
     # MySQL waits a second all the same.
     with Connection(socket, "SET lock_wait_timeout = 0") as probe:
-        while time.monotonic() < deadline:
+        for _ in waiting.polls(seconds, _LOOK):
             try:
                 probe.rows(f"SELECT id FROM {table}")
             except CommandFailed as error:
                 if error.err.startswith(_LOCK_TIMEOUT):
                     return True
                 raise
-            time.sleep(_LOOK)
     return False
