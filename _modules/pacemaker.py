@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from hadb_core import arguments
-from hadb_core.ops import cib, cib_adoption, moves, readiness
+from hadb_core.ops import cib, cib_adoption, cib_metadata, moves, readiness
 from hadb_minion import host
 
 __virtualname__ = "pacemaker"
@@ -128,7 +128,7 @@ def agents(standard="ocf:heartbeat"):
 
         salt db1 pacemaker.agents stonith
     """
-    return cib.agents(host(globals()), standard)
+    return cib_metadata.agents(host(globals()), standard)
 
 
 def metadata(agent):
@@ -148,7 +148,7 @@ def metadata(agent):
 
         salt db1 pacemaker.metadata ocf:heartbeat:mysql
     """
-    return cib.metadata(host(globals()), agent)
+    return cib_metadata.metadata(host(globals()), agent)
 
 
 def properties():
@@ -164,7 +164,7 @@ def properties():
 
         salt db1 pacemaker.properties
     """
-    return cib.properties(host(globals()))
+    return cib_metadata.properties(host(globals()))
 
 
 def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
@@ -303,7 +303,7 @@ def cleanup(resource=None, timeout=120, test=False):
 
 
 @arguments.checked
-def move(node, resource=moves.GROUP, timeout=moves._MOVE, force=False, test=False, by="pacemaker.move"):
+def move(node, resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, force=False, test=False, by="pacemaker.move"):
     """
     Move a resource to another node and leave no constraint behind.
 
@@ -337,7 +337,7 @@ def move(node, resource=moves.GROUP, timeout=moves._MOVE, force=False, test=Fals
 
 
 @arguments.checked
-def stop(resource=moves.GROUP, timeout=moves._MOVE, test=False, force=False):
+def stop(resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, test=False, force=False):
     """
     Stop a resource, and what needs it, until ``start`` is called.
 
@@ -362,7 +362,7 @@ def stop(resource=moves.GROUP, timeout=moves._MOVE, test=False, force=False):
 
 
 @arguments.checked
-def start(resource=moves.GROUP, timeout=moves._MOVE, test=False):
+def start(resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, test=False):
     """
     End what ``stop`` or ``crm resource stop`` has begun.
 

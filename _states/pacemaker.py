@@ -4,7 +4,7 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.errors import HadbError, Invalid, Refused
-from hadb_core.ops import cib, cib_adoption, moves
+from hadb_core.ops import cib, cib_adoption, cib_write, moves
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pillar import document as documents
@@ -40,24 +40,20 @@ def configured(name, document):
     allow_restart = document["pacemaker"]["allow_restart"]
 
     def plan():
-        answer = cib.plan(host(globals()), document, allow_restart)
-        refused = answer["refused"] or ("" if __opts__["test"] else answer["not_ready"])
-        if refused:
-            raise Refused(refused)
-        remarks = answer["remarks"]
-        if answer["not_ready"]:
-            remarks = [*remarks, f"Not before the cluster is ready: {answer['not_ready']}"]
-        if answer["actions"]:
-            remarks = [*remarks, f"Pacemaker will then: {'; '.join(answer['actions'])}"]
-        steps = [
-            Step("apply", path, change["old"], change["new"]) for path, change in answer["changes"].items()
-        ]
-        return Plan(tuple(steps), tuple(remarks))
+        preview = cib_write.preview(host(globals()), document, allow_restart)
+        remarks = list(preview.plan.remarks)
+        if preview.not_ready:
+            if not __opts__["test"]:
+                raise Refused(preview.not_ready)
+            remarks.append(f"Not before the cluster is ready: {preview.not_ready}")
+        if preview.actions:
+            remarks.append(f"Pacemaker will then: {'; '.join(map(str, preview.actions))}")
+        return Plan(preview.plan.steps, tuple(remarks))
 
     return converge(
         name,
         plan=plan,
-        apply=lambda _: cib.apply(host(globals()), document, allow_restart),
+        apply=lambda _: cib_write.apply(host(globals()), document, allow_restart),
         test=__opts__["test"],
         done="The cluster is configured",
     )
@@ -242,7 +238,7 @@ def node_online(name, node=None):
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "pacemaker", steps),
+        apply=lambda steps: carry_out(host(globals()), moves, steps),
         test=__opts__["test"],
         done=f"{node} is online",
     )
@@ -278,7 +274,7 @@ def maintenance(name, enabled=True):
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "pacemaker", steps),
+        apply=lambda steps: carry_out(host(globals()), moves, steps),
         test=__opts__["test"],
         done="The cluster is in maintenance mode" if enabled else "The cluster is not in maintenance mode",
     )

@@ -51,6 +51,20 @@ class Finding:
         return where + told + (f". What to do: {self.remedy}" if self.remedy else "")
 
 
+class Objection(TypedDict):
+    """What is wrong and what to do, as execution functions return it."""
+
+    found: str
+    remedy: str
+
+
+class ReturnedFinding(Objection):
+    """A finding as execution functions return it. With ``warning`` the node could run the database all the same."""
+
+    code: str
+    warning: bool
+
+
 def finding(code: str, found: str, remedy: str) -> Finding:
     """Return what a node finds by itself; whoever collects it knows which node that is."""
     return Finding("", code, "", found, remedy)

@@ -13,7 +13,7 @@ from hadb_core.checks import bond, host, run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
-from hadb_core.findings import Finding
+from hadb_core.findings import Finding, ReturnedFinding
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import interfaces, services
 from hadb_core.process import RunAll
@@ -41,7 +41,7 @@ def findings(
     document: Mapping[str, Any],
     pillar: Mapping[str, Any] | None = None,
     only: ModuleType | None = None,
-) -> list[dict[str, Any]]:
+) -> list[ReturnedFinding]:
     """Return what is wrong with this node, as execution functions do; ``only`` selects the functions of one file."""
     here = node(run_all, document, pillar)
     is_active = here.has_volume()
@@ -57,7 +57,7 @@ def findings(
     return [table.returned(one) for one in table.concerning(is_active, dict.fromkeys(found))]
 
 
-def against_a_move(run_all: RunAll) -> list[dict[str, Any]]:
+def against_a_move(run_all: RunAll) -> list[ReturnedFinding]:
     """Return why a planned move from this node would fail; nothing on a node without the database."""
     try:
         here = Node(**service_settings.read(), run_all=run_all)

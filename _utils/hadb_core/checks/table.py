@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from hadb_core.checks import (
     activation,
@@ -23,7 +23,7 @@ from hadb_core.checks import (
     storage,
 )
 from hadb_core.checks.node import Node
-from hadb_core.findings import DOWN, ERROR, WARNING, Finding
+from hadb_core.findings import DOWN, ERROR, WARNING, Finding, ReturnedFinding
 
 Function = Callable[[Node], Iterable[Finding]]
 """Yields findings, and raises where it cannot tell."""
@@ -241,7 +241,7 @@ def concerning(is_active: bool, found: Iterable[Finding]) -> list[Finding]:
     return sorted(applying, key=lambda one: _PLACE[one.code])
 
 
-def returned(one: Finding) -> dict[str, Any]:
+def returned(one: Finding) -> ReturnedFinding:
     """Return a finding as execution functions do."""
     return {
         "code": one.code,

@@ -5,11 +5,12 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar, cast
 
 from hadb_core.errors import CommandFailed, Unreadable
 from hadb_core.pacemaker import cib_holds, cib_merge, cib_simulation, cib_status
 from hadb_core.pacemaker.cib_facts import secrets
+from hadb_core.pacemaker.cib_status import ClusterStatus, Held
 from hadb_core.process import RunAll, run
 from hadb_core.resources import CIB_FILE
 
@@ -26,7 +27,7 @@ def cib(run_all: RunAll) -> ET.Element:
     return parsed(run_all, cib_merge.parse, run(run_all, _CIBADMIN).out)
 
 
-def status(run_all: RunAll) -> dict[str, Any]:
+def status(run_all: RunAll) -> ClusterStatus:
     """Return what ``crm_mon`` reports. Raises CommandFailed where Pacemaker does not run."""
     return parsed(run_all, cib_status.status, run(run_all, _CRM_MON).out)
 
@@ -40,7 +41,7 @@ def last_cib(run_all: RunAll, saved: Path = Path(CIB_FILE)) -> tuple[ET.Element,
     return cib_merge.parse(text, str(saved)), "Pacemaker does not run here"
 
 
-def state(run_all: RunAll, root: ET.Element, why_stopped: str) -> dict[str, Any]:
+def state(run_all: RunAll, root: ET.Element, why_stopped: str) -> ClusterStatus:
     """Return the result of ``pacemaker.status``, given that of :func:`last_cib`."""
     found = cib_status.stopped(why_stopped)
     if not why_stopped:
@@ -51,7 +52,9 @@ def state(run_all: RunAll, root: ET.Element, why_stopped: str) -> dict[str, Any]
             found = parsed(run_all, cib_status.status, answer.out)
     found["cluster"]["name"] = cib_merge.property_value(root, "cluster-name")
     held = cib_holds.held(root)
-    return {**found, "holds": [str(hold) for hold in held], "held": [hold._asdict() for hold in held]}
+    found["holds"] = [str(hold) for hold in held]
+    found["held"] = [cast(Held, hold._asdict()) for hold in held]
+    return found
 
 
 def simulated(run_all: RunAll, root: ET.Element) -> tuple[cib_simulation.Action, ...]:

@@ -2,40 +2,51 @@
 
 from __future__ import annotations
 
-import time
 import xml.etree.ElementTree as ET
-from collections.abc import Mapping
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, TypedDict
 
-from hadb_core import files
+from hadb_core import files, waiting
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError, Refused
 from hadb_core.host import Host, remote
-from hadb_core.ops import cib, moves
+from hadb_core.ops import cib, cib_write, moves
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
 from hadb_core.pacemaker.cib_facts import label
-from hadb_core.process import run
+
+if TYPE_CHECKING:
+    from hadb_core.settings import Document
 
 SAVED = Path("/var/lib/hadb/cib-before-hadb.xml")
-# The same until the end: who finds it goes on.
+# The old configuration has this name until the adoption has ended, so a later run knows that it has to go on.
 _UNDER_WAY = SAVED.with_name("cib-while-hadb-takes-over.xml")
-# Seconds until every node has told what runs on it.
-_FOUND = 120
+# Seconds until every node has reported what runs on it.
+_PROBE_TIMEOUT = 120
 _PAUSE = 1
 
 
-@remote("pacemaker.adoption")
-def adoption(host: Host, document: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
+class Adoption(TypedDict):
+    """What an adoption would do to the cluster's configuration.
 
-    document
-        As in ``plan``.
-
-    ``{"goes": ["group g_mysql", ...], "under_way": False, "refused": "", "remarks": [...]}``; ``under_way`` is whether ``adopt``
-    has begun here and not come to its end, ``refused`` why it cannot be done. Nothing is changed.
+    goes
+        The objects whose work hadb's resources take over, such as ``group g_mysql``.
+    under_way
+        It has begun on this node and not come to its end.
+    refused
+        Why it cannot be done, or ``""``.
     """
+
+    goes: list[str]
+    under_way: bool
+    refused: str
+    remarks: list[str]
+
+
+@remote("pacemaker.adoption")
+def adoption(host: Host, document: Document) -> Adoption:
+    """Return what :func:`adopt` would do."""
     old = _predecessor(host, document)
     strangers = "; ".join(
         f"{name} is in {top} and does nothing that hadb knows" for name, top in old.strangers.items()
@@ -51,84 +62,72 @@ def adoption(host: Host, document: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def begin_adoption(host: Host, document: Mapping[str, Any]) -> None:
-    """Put a cluster that was built by hand into maintenance mode, in which nothing is stopped, until ``adopt`` ends it.
+def possible_adoption(host: Host, document: Document) -> Adoption:
+    """Return the same, or raise Refused where the cluster cannot be adopted."""
+    foreseen = adoption(host, document)
+    if foreseen["refused"]:
+        raise Refused(foreseen["refused"])
+    return foreseen
 
-    document
-        As in ``plan``.
 
-    From here on nobody would take over. Refused where the cluster cannot be adopted, before anything is changed.
-    """
-    refused = adoption(host, document)["refused"]
-    if refused:
-        raise Refused(refused)
-    if not _UNDER_WAY.exists():
+def begin_adoption(host: Host, document: Document) -> None:
+    """Save the old configuration and begin maintenance mode. Until :func:`adopt` ends it, nobody would take over."""
+    if not possible_adoption(host, document)["under_way"]:
         files.replace(_UNDER_WAY, host.run("cibadmin", "--query").out, mode=0o600)
     moves.maintenance(host, True)
 
 
-def adopt(host: Host, document: Mapping[str, Any]) -> None:
-    """Give a cluster that was built by hand hadb's configuration, while its database runs.
+def adopt(host: Host, document: Document) -> None:
+    """Exchange the old resources for hadb's in maintenance mode. Does nothing once the cluster is hadb's.
 
-    document
-        As in ``plan``.
-
-    In maintenance mode the old resources go, hadb's come, and every node tells which of them run on it. Maintenance ends when
-    Pacemaker would leave the database alone then; otherwise this is an error, the database runs on, and the function can be
-    called again. Nothing is done once the cluster is hadb's. The old configuration is kept in ``/var/lib/hadb/cib-before-hadb.xml``.
+    Maintenance ends when Pacemaker would leave the database alone then. Otherwise this is an error, the database runs
+    on, and this can be called again.
     """
-    known = adoption(host, document)
-    if not known["goes"] and not known["under_way"]:
+    foreseen = adoption(host, document)
+    if not foreseen["goes"] and not foreseen["under_way"]:
         return
     begin_adoption(host, document)
     for item in _predecessor(host, document).objects:
         host.run("cibadmin", "--delete", "--xpath", f"//{item.tag}[@id='{item.get('id')}']")
     # What ran under the old names would be stopped as nobody's when maintenance ends.
-    _ask_anew(host)
-    cib.apply(host, document)
-    # Of the configuration as it was: an interrupted run has deleted them.
-    for constraint in predecessor(
-        cib_merge.parse(files.text(_UNDER_WAY)), cib_wanted.wanted(document)
-    ).rebound:
+    _probe_again(host)
+    cib_write.apply(host, document)
+    wanted = cib_wanted.wanted(document)
+    # The constraints come from the saved configuration: an interrupted run has deleted them from the live one.
+    for constraint in predecessor(cib_merge.parse(files.text(_UNDER_WAY)), wanted).rebound:
         text = ET.tostring(constraint, encoding="unicode")
-        run(
-            host.run_all,
-            ["cibadmin", "--modify", "--allow-create", "--scope=constraints", "--xml-pipe"],
-            stdin=text,
-        )
-    _ask_anew(host)
-    _wait_found(host, cib_wanted.wanted(document).service())
-    then = cib.simulate(host, maintenance=False)
-    if then["interrupted"] or then["fenced"]:
+        host.run("cibadmin", "--modify", "--allow-create", "--scope=constraints", "--xml-pipe", stdin=text)
+    _probe_again(host)
+    _wait_until_found(host, wanted.service())
+    simulation = cib.simulate(host, maintenance=False)
+    if harmed := [*simulation["interrupted"], *simulation["fenced"]]:
         raise HadbError(
-            f"Pacemaker would interrupt {', '.join([*then['interrupted'], *then['fenced']])} when maintenance ends, so maintenance stays on. "
-            "The database runs, but no failover is possible. What to do: `crm_mon -1r` shows what is found where; fix it and run "
-            f"this again, or go back: `cibadmin --replace --xml-file {_UNDER_WAY}`"
+            f"Pacemaker would interrupt {', '.join(harmed)} when maintenance ends, so maintenance stays on. "
+            "The database runs, but no failover is possible. What to do: `crm_mon -1r` shows what is found where; "
+            f"fix it and run this again, or go back: `cibadmin --replace --xml-file {_UNDER_WAY}`"
         )
     moves.maintenance(host, False)
     _UNDER_WAY.replace(SAVED)
 
 
-def _wait_found(host: Host, service: tuple[str, ...]) -> None:
+def _wait_until_found(host: Host, service: Sequence[str]) -> None:
     """Wait until all that clients need is known to run on one node. Raises HadbError with what is not."""
-    deadline = time.monotonic() + _FOUND
-    while True:
-        known = cib.status(host)["resources"]
-        homes = {name: known.get(name, {}).get("node", "") for name in service}
-        if all(homes.values()) and len(set(homes.values())) == 1:
+    for _ in waiting.polls(_PROBE_TIMEOUT, _PAUSE):
+        resources = cib.status(host)["resources"]
+        nodes = {name: resources[name]["node"] if name in resources else "" for name in service}
+        if all(nodes.values()) and len(set(nodes.values())) == 1:
             return
-        if time.monotonic() > deadline:
-            told = ", ".join(f"{name} on {node or 'no node'}" for name, node in homes.items())
-            raise HadbError(
-                f"hadb's resources are not found where the database runs: {told}. The database keeps running in maintenance mode. "
-                "What to do: correct what differs in the pillar, then run this again"
-            )
-        time.sleep(_PAUSE)
+    places = ", ".join(f"{name} on {node or 'no node'}" for name, node in nodes.items())
+    raise HadbError(
+        f"hadb's resources are not found where the database runs: {places}. "
+        "The database keeps running in maintenance mode. "
+        "What to do: correct what differs in the pillar, then run this again"
+    )
 
 
-def _predecessor(host: Host, document: Mapping[str, Any]) -> Predecessor:
+def _predecessor(host: Host, document: Document) -> Predecessor:
     return predecessor(cluster.cib(host.run_all), cib_wanted.wanted(document))
 
 
-def _ask_anew(host: Host) -> None:
+def _probe_again(host: Host) -> None:
     host.run("crm_resource", "--refresh", "--force")

@@ -4,12 +4,40 @@ from __future__ import annotations
 
 import re
 import xml.etree.ElementTree as ET
-from typing import Any
+from typing import TypedDict
 
 from hadb_core.pacemaker import cib_xml
 
 # The words of select options, which 2.1.5 tells for some properties in the description only.
 _ALLOWED = re.compile(r"Allowed values: ([\w-]+(?:, [\w-]+)*)")
+
+
+class Property(TypedDict):
+    """A cluster property. ``values`` are the allowed words, if there are only some."""
+
+    type: str
+    default: str
+    values: list[str]
+    short: str
+    long: str
+
+
+class Parameter(Property):
+    """A parameter of an agent."""
+
+    required: bool
+    unique: bool
+
+
+class AgentMetadata(TypedDict):
+    """What an agent says about itself."""
+
+    name: str
+    version: str
+    short: str
+    long: str
+    parameters: dict[str, Parameter]
+    actions: list[dict[str, str]]
 
 
 def agents(report: str) -> list[str]:
@@ -29,7 +57,7 @@ def named(root: ET.Element) -> set[tuple[str, str]]:
     }
 
 
-def metadata(report: str) -> dict[str, Any]:
+def metadata(report: str) -> AgentMetadata:
     """Return what an agent says about itself, from ``crm_resource --show-metadata``.
 
     ``{"name": ..., "version": ..., "short": one line, "long": text, "parameters": {name: {"required": bool,
@@ -50,7 +78,7 @@ def metadata(report: str) -> dict[str, Any]:
     }
 
 
-def properties(report: str, tool: str = "crm_attribute --list-options=cluster") -> dict[str, dict[str, Any]]:
+def properties(report: str, tool: str = "crm_attribute --list-options=cluster") -> dict[str, Property]:
     """Return the cluster properties that this Pacemaker knows, by name.
 
     report
@@ -64,20 +92,22 @@ def properties(report: str, tool: str = "crm_attribute --list-options=cluster") 
     parameters = next(root.iter("parameters"), None)
     found = cib_xml.part(root, "parameters", tool) if parameters is None else parameters
     return {
-        item.get("name", ""): {key: value for key, value in _parameter(item).items() if key not in ("required", "unique")}
+        item.get("name", ""): _property(item)
         for item in found.findall("parameter")
         if item.get("generated") != "1"
     }
 
 
-def _parameter(item: ET.Element) -> dict[str, Any]:
+def _parameter(item: ET.Element) -> Parameter:
+    return {"required": item.get("required") == "1", "unique": item.get("unique") == "1", **_property(item)}
+
+
+def _property(item: ET.Element) -> Property:
     content = item.find("content")
     kind = {} if content is None else content.attrib
     values = [option.get("value", "") for option in item.iterfind("content/option")]
     described = _ALLOWED.search(_text(item, "longdesc"))
     return {
-        "required": item.get("required") == "1",
-        "unique": item.get("unique") == "1",
         "type": kind.get("type", ""),
         "default": kind.get("default", ""),
         "values": values or (described[1].split(", ") if described else []),

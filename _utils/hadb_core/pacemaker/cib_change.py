@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import copy
 import xml.etree.ElementTree as ET
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from hadb_core.errors import HadbError, Refused
@@ -41,6 +41,12 @@ def refuse_unknown(objects: Mapping[str, Any], resource: str) -> None:
     known = resources(objects)
     if resource not in known:
         raise HadbError(f"the cluster has no resource {resource}; it has {', '.join(known) or 'none'}")
+
+
+def refuse_unknown_node(known: Collection[str], node: str) -> None:
+    """Raise :class:`~hadb_core.errors.HadbError` unless a node is among the cluster's."""
+    if node not in known:
+        raise HadbError(f"the cluster has no node {node}; it has {', '.join(known)}")
 
 
 def refuse_placed(objects: Mapping[str, Any], resource: str, node: str) -> None:

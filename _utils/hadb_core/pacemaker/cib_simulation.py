@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import xml.etree.ElementTree as ET
 from collections.abc import Collection, Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple, TypedDict, cast
 
 from hadb_core.pacemaker import cib_xml
 
@@ -39,6 +39,25 @@ class Action(NamedTuple):
         if self.to:
             where = f" from {self.node} to {self.to}"
         return f"{self.what} {self.target}{where}" + (f" ({self.reason})" if self.reason else "")
+
+
+class SimulatedAction(TypedDict):
+    """The fields of an :class:`Action`."""
+
+    what: str
+    target: str
+    node: str
+    reason: str
+    to: str
+
+
+class Simulation(TypedDict):
+    """The result of ``pacemaker.simulate``."""
+
+    actions: list[SimulatedAction]
+    fenced: list[str]
+    interrupted: list[str]
+    anyway: list[str]
 
 
 def actions(report: str) -> tuple[Action, ...]:
@@ -95,7 +114,7 @@ def disruptions(
     )
 
 
-def answer(planned: Sequence[Action], anyway: Sequence[Action], cib: ET.Element) -> dict[str, Any]:
+def answer(planned: Sequence[Action], anyway: Sequence[Action], cib: ET.Element) -> Simulation:
     """Return what a change would do, as plain data; the keys are those of ``pacemaker.simulate``.
 
     planned, anyway
@@ -106,7 +125,7 @@ def answer(planned: Sequence[Action], anyway: Sequence[Action], cib: ET.Element)
     serving = [item.get("id", "") for item in cib.iter("primitive") if item.get("class") != "stonith"]
     found = disruptions(planned, anyway, serving)
     return {
-        "actions": [action._asdict() for action in planned],
+        "actions": [cast(SimulatedAction, action._asdict()) for action in planned],
         "fenced": [action.target for action in found if action.what == "fence"],
         "interrupted": list(dict.fromkeys(action.target for action in found if action.what != "fence")),
         "anyway": [str(action) for action in anyway],

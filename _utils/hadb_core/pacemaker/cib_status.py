@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import html
 import xml.etree.ElementTree as ET
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, TypedDict, cast
 
 from hadb_core.pacemaker import cib_xml
 
@@ -16,7 +16,93 @@ _REPORTED, _BY_WATCHER = "Simulated failure", "the server process has ended"
 NODE_FLAGS = ("online", "standby", "maintenance", "pending", "unclean", "shutdown", "is_dc")
 
 
-def status(report: str) -> dict[str, Any]:
+class _Summary(TypedDict):
+    dc: str
+    version: str
+    with_quorum: bool
+    maintenance: bool
+
+
+class Summary(_Summary, total=False):
+    """The cluster as a whole. ``dc`` is ``""`` while none is elected; ``name`` comes from the CIB."""
+
+    name: str
+
+
+class NodeStatus(TypedDict):
+    """One node."""
+
+    online: bool
+    standby: bool
+    maintenance: bool
+    pending: bool
+    unclean: bool
+    shutdown: bool
+    is_dc: bool
+    resources_running: int
+
+
+class ResourceStatus(TypedDict):
+    """One primitive. ``node`` is the first of ``nodes``, ``""`` where it runs nowhere."""
+
+    agent: str
+    role: str
+    node: str
+    nodes: list[str]
+    held: bool
+    active: bool
+    failed: bool
+    managed: bool
+    blocked: bool
+    orphaned: bool
+
+
+class Failure(TypedDict):
+    """An operation on a resource that has failed."""
+
+    operation: str
+    node: str
+    status: str
+    reason: str
+    when: str
+
+
+class FencingEvent(TypedDict):
+    """An entry of the fencing history."""
+
+    action: str
+    target: str
+    status: str
+    by: str
+    when: str
+    reason: str
+
+
+class Held(TypedDict):
+    """The fields of a :class:`~hadb_core.pacemaker.cib_holds.Hold`."""
+
+    text: str
+    command: str
+    node: str
+    resource: str
+    code: str
+
+
+class ClusterStatus(TypedDict):
+    """The result of ``pacemaker.status``. ``reason`` says why Pacemaker is not ``running``."""
+
+    running: bool
+    reason: str
+    cluster: Summary
+    nodes: dict[str, NodeStatus]
+    resources: dict[str, ResourceStatus]
+    failures: list[Failure]
+    fencing_history: list[FencingEvent]
+    holds: list[str]
+    held: list[Held]
+
+
+def status(report: str) -> ClusterStatus:
     """Return the state of a running cluster; the keys are those of ``pacemaker.status``.
 
     Raises :class:`~hadb_core.errors.Unreadable` when the report is not crm_mon's.
@@ -37,7 +123,7 @@ def status(report: str) -> dict[str, Any]:
     }
 
 
-def stopped(reason: str) -> dict[str, Any]:
+def stopped(reason: str) -> ClusterStatus:
     """Return the state when Pacemaker does not run here, in the shape of :func:`status`."""
     return {
         "running": False,
@@ -57,7 +143,7 @@ def stopped(reason: str) -> dict[str, Any]:
     }
 
 
-def unsettled(state: Mapping[str, Any], expected: Mapping[str, Any] | None = None) -> list[str]:
+def unsettled(state: Mapping[str, Any], expected: Sequence[str] | None = None) -> list[str]:
     """Return what is not (yet) as it should be, as sentences; nothing means settled.
 
     state
@@ -95,7 +181,7 @@ def _unsettled_resource(name: str, resource: Mapping[str, Any] | None, demanded:
     return []
 
 
-def _cluster(summary: ET.Element) -> dict[str, Any]:
+def _cluster(summary: ET.Element) -> Summary:
     dc, options = summary.find("current_dc"), summary.find("cluster_options")
     present = dc is not None and _flag(dc, "present")
     return {
@@ -106,15 +192,14 @@ def _cluster(summary: ET.Element) -> dict[str, Any]:
     }
 
 
-def _node(node: ET.Element) -> dict[str, Any]:
-    return {flag: _flag(node, flag) for flag in NODE_FLAGS} | {
-        "resources_running": int(node.get("resources_running", "0"))
-    }
+def _node(node: ET.Element) -> NodeStatus:
+    flags = {flag: _flag(node, flag) for flag in NODE_FLAGS}
+    return cast(NodeStatus, {**flags, "resources_running": int(node.get("resources_running", "0"))})
 
 
-def _resources(root: ET.Element) -> dict[str, dict[str, Any]]:
+def _resources(root: ET.Element) -> dict[str, ResourceStatus]:
     """Return every primitive by id, also those in groups, clones and bundles."""
-    found = {}
+    found: dict[str, ResourceStatus] = {}
     for resource in root.iterfind("resources//resource"):
         where = [node.get("name", "") for node in resource.findall("node")]
         found[resource.get("id", "")] = {
@@ -123,14 +208,17 @@ def _resources(root: ET.Element) -> dict[str, dict[str, Any]]:
             "node": where[0] if where else "",
             "nodes": where,
             "held": resource.get("target_role", "Started") == "Stopped" or not _flag(resource, "managed"),
-            **{flag: _flag(resource, flag) for flag in ("active", "failed", "managed", "blocked")},
+            "active": _flag(resource, "active"),
+            "failed": _flag(resource, "failed"),
+            "managed": _flag(resource, "managed"),
+            "blocked": _flag(resource, "blocked"),
             # The new word for it since Pacemaker 3.0.2, which prints both.
             "orphaned": _flag(resource, "orphaned") or _flag(resource, "removed"),
         }
     return found
 
 
-def _failure(item: ET.Element) -> dict[str, str]:
+def _failure(item: ET.Element) -> Failure:
     # Pacemaker 2.1 writes `&amp;apos;` for an apostrophe.
     reason = html.unescape(item.get("exitreason", ""))
     return {
@@ -142,7 +230,7 @@ def _failure(item: ET.Element) -> dict[str, str]:
     }
 
 
-def _failed_probes(root: ET.Element) -> Iterator[dict[str, str]]:
+def _failed_probes(root: ET.Element) -> Iterator[Failure]:
     """Yield probes that gave no answer, for instance because an agent refuses a parameter.
 
     They keep a resource from starting, but crm_mon does not count them among the failures.
@@ -162,7 +250,7 @@ def _failed_probes(root: ET.Element) -> Iterator[dict[str, str]]:
                     }
 
 
-def _fencing(item: ET.Element) -> dict[str, str]:
+def _fencing(item: ET.Element) -> FencingEvent:
     return {
         "action": item.get("action", ""),
         "target": item.get("target", ""),

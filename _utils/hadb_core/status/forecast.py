@@ -8,22 +8,47 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core import notices
 from hadb_core.checks import obstacles, pacemaker, table
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError
-from hadb_core.findings import DOWN, WARNING, Finding, finding
+from hadb_core.findings import DOWN, WARNING, Finding, Objection, ReturnedFinding, finding
 from hadb_core.pacemaker import cib_health
 from hadb_core.process import RunAll
 from hadb_core.resources import GROUP, SERVER
 from hadb_core.status import reports
 
 
+class Obstacle(ReturnedFinding, total=False):
+    """Why a node could not take over. ``node`` is there where the active node has found it."""
+
+    node: str
+
+
+class NodeFinding(Objection):
+    """What is wrong with the service or its backups. ``severity`` is ``down`` or ``warning``."""
+
+    code: str
+    severity: str
+    node: str
+
+
+class Takeover(TypedDict):
+    """The result of ``pacemaker.takeover``: whether ``node`` would start what runs on ``active``."""
+
+    active: str
+    node: str
+    left: list[str]
+    obstacles: list[Obstacle]
+    ready: bool
+    findings: list[NodeFinding]
+
+
 def takeover(
     run_all: RunAll, state: Mapping[str, Any], node: str | None = None, resource: str = GROUP
-) -> dict[str, Any]:
+) -> Takeover:
     """Return the result of ``pacemaker.takeover``, given that of ``pacemaker.status``."""
     if not state["running"]:
         raise HadbError(f"cannot tell whether a failover is possible: {state['reason']}")
@@ -45,11 +70,16 @@ def takeover(
         findings += _of_health_rule(run_all, root, active, passive)
     if active:
         findings += _of_stock_redfish(state)
-    all_reasons = [
-        *({**table.returned(one), "node": active} for one in of_data),
-        *map(table.returned, reasons),
-    ]
-    return {**foreseen._asdict(), "obstacles": all_reasons, "ready": not all_reasons, "findings": findings}
+    all_reasons: list[Obstacle] = [{**table.returned(one), "node": active} for one in of_data]
+    all_reasons += [{**table.returned(one)} for one in reasons]
+    return {
+        "active": foreseen.active,
+        "node": foreseen.node,
+        "left": foreseen.left,
+        "obstacles": all_reasons,
+        "ready": not all_reasons,
+        "findings": findings,
+    }
 
 
 def _is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:
@@ -58,7 +88,7 @@ def _is_obstacle(of_passive: Finding, of_active: Iterable[Finding]) -> bool:
     return table.severity(of_passive.code) != WARNING
 
 
-def _of_stock_redfish(state: Mapping[str, Any]) -> Iterator[dict[str, str]]:
+def _of_stock_redfish(state: Mapping[str, Any]) -> Iterator[NodeFinding]:
     """Yield the BMCs whose device checks no key. It stays from 1.3.0 where only the nodes' files were upgraded."""
     for node in state["nodes"]:
         if state["resources"].get(f"fence-{node}", {}).get("agent") == "stonith:fence_redfish":
@@ -68,12 +98,12 @@ def _of_stock_redfish(state: Mapping[str, Any]) -> Iterator[dict[str, str]]:
             yield _at(node, finding("bmc-unpinned", found, "`salt-run hadb.deploy`"))
 
 
-def _makes_health_moot(one: Mapping[str, str]) -> bool:
+def _makes_health_moot(one: NodeFinding) -> bool:
     """Return whether a finding says already that the health rule cannot work, or is at work."""
     return one["severity"] == DOWN or one["code"] in ("monitor-stopped", notices.NO_GATEWAY)
 
 
-def _of_health_rule(run_all: RunAll, root: ET.Element, active: str, passive: str) -> Iterator[dict[str, str]]:
+def _of_health_rule(run_all: RunAll, root: ET.Element, active: str, passive: str) -> Iterator[NodeFinding]:
     """Yield why the database would stay on the active node if that one lost the client network."""
     if not Path(notices.OF_SERVICE).exists():
         return
@@ -87,6 +117,6 @@ def _of_health_rule(run_all: RunAll, root: ET.Element, active: str, passive: str
             yield _at(active, obstacles.pinned(root, active))
 
 
-def _at(node: str, one: Finding) -> dict[str, str]:
+def _at(node: str, one: Finding) -> NodeFinding:
     severity = DOWN if table.severity(one.code) == DOWN else WARNING
     return {"code": one.code, "found": one.found, "remedy": one.remedy, "severity": severity, "node": node}
