@@ -28,6 +28,7 @@ from hadb_core import process
 from hadb_core.backup.remote import restic
 from hadb_core.effects import db_client, redfish
 from hadb_core.errors import CommandFailed, HadbError
+from hadb_core.host import Host
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pillar import validate
 from hadb_core.pillar.schema_database import ACCOUNT, OFFSITE
@@ -250,7 +251,9 @@ def repository(
 
     def opened(password: str) -> Any:
         pillar = {"hadb": {"backup": {"offsite": {"password": password}}}}
-        state = load("_states/dbbackup.py", pillar=pillar).offsite_configured(str(tmp_path / "repository"))
+        state = load("_states/dbbackup.py", host=Host(pillar=pillar)).offsite_configured(
+            str(tmp_path / "repository")
+        )
         assert state["result"]
         assert_not_shown(password, json.dumps(state))
         return restic.opened("test")

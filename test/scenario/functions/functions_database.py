@@ -52,9 +52,6 @@ BACKUP = (
     Call("dbbackup.catalog", ACTIVE, {"directory": _BACKUPS}, lambda a, k: len(a["backups"]) == 1 and a["skipped"] == {}),
     Call("dbbackup.last", ACTIVE, {}, lambda a, k: a["error"] == "" and bool(a["at"])),
     Call("dbbackup.running", ACTIVE, {}, lambda a, k: a == {}),
-    Call("dbbackup.unsaved", ACTIVE, {}, lambda a, k: a[0] == "the server writes no binary log yet"),
-    # The lab's site writes no binary log; test_backup.py has one that does.
-    Call("dbbackup.logged", ACTIVE, {"directory": _BACKUPS, "log": {"place": "log-none-first", "file": "binlog.000001"}}, lambda a, k: a == ""),
     Call("dbbackup.prove", ACTIVE, lambda k: {"path": f"{_BACKUPS}/{k.answers['dbbackup.make']['name']}"}, lambda a, k: a is True),
     Call("dbbackup.restore_database", ACTIVE, {"directory": _BACKUPS, "database": "hadb_test"}, lambda a, k: a["old"] == "",
          before="mariadb -e 'DROP DATABASE hadb_test'", shows=_shows("SHOW TABLES FROM hadb_test", "t")),
