@@ -1,11 +1,12 @@
 """This node's part in the cluster."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import hadb_look
+from hadb_core import arguments
+from hadb_core.ops import existing_cluster, history, network, node, support_data, survey, system
 from hadb_core.ops import facts as facts_ops
-from hadb_core.ops import history, node, support_data, survey
 from hadb_core.orch import due
 from hadb_core.settings import Document
 from hadb_minion import host
@@ -93,7 +94,7 @@ def service_settings():
     return node.service_settings(host(globals()))
 
 
-def duty():
+def duty() -> node.OnceOnly:
     """
     Internal. Return whether the once-only steps are this node's job: ``{"here": bool, "reason": str}``.
 
@@ -103,10 +104,10 @@ def duty():
 
         salt '*' hadb.duty
     """
-    return node.duty(host(globals()))
+    return node.once_only(host(globals()))
 
 
-def half_installed():
+def half_installed() -> bool:
     """
     Internal. Return whether an installation was interrupted, so that dpkg refuses to go on by itself.
 
@@ -116,12 +117,13 @@ def half_installed():
 
         salt '*' hadb.half_installed
     """
-    return node.half_installed(host(globals()))
+    return system.half_installed(host(globals()))
 
 
-def surroundings(seconds: int = 10) -> dict[str, Any]:
+@arguments.checked
+def surroundings(seconds: int = 10) -> survey.Surroundings:
     """
-    Internal. Return what this node has that the pillar will have to say: its address, cables, shared LUNs, BMC and memory.
+    Internal. Return what the pillar will have to say of this node: its address, cables, shared LUNs, BMC and memory.
 
     seconds
         For how long it calls down its cables. The other node has to do the same meanwhile, to be heard.
@@ -138,14 +140,14 @@ def surroundings(seconds: int = 10) -> dict[str, Any]:
     return survey.surroundings(host(globals()), seconds)
 
 
-def living() -> dict[str, Any]:
+def living() -> existing_cluster.ExistingNode:
     """
-    Internal. Return the cluster, the volume groups and the server's options of a node that hadb did not build; no pillar is needed.
+    Internal. Return the cluster, the volume groups and the server's options of a node that hadb did not build.
 
-    ``objects`` (as in ``pacemaker.configuration``, secrets hidden), ``corosync`` (its file), ``luns`` (WWID and volume group),
-    ``addresses`` (what the host names in that file stand for here), ``server`` (``dbliving.server``), its ``options`` (nothing
-    where it does not run), ``types`` (of the cluster's filesystems that are mounted here) and ``user`` (the server's account).
-    ``salt-run hadb.discover db1 db2`` makes a pillar of it.
+    ``objects`` (as in ``pacemaker.configuration``, secrets hidden), ``corosync`` (its file), ``addresses`` (what the
+    host names in that file stand for here), ``luns`` (WWID and volume group), ``server`` and its ``options`` (nothing
+    where it does not run), ``types`` (of the cluster's filesystems that are mounted here) and ``user`` (the server's
+    account). No pillar is needed; ``salt-run hadb.discover db1 db2`` makes one of this.
 
     CLI Example:
 
@@ -153,15 +155,16 @@ def living() -> dict[str, Any]:
 
         salt 'db*' hadb.living
     """
-    return survey.living(host(globals()))
+    return existing_cluster.describe(host(globals()))
 
 
 def adoption() -> dict[str, list[str]]:
     """
-    Internal. Return what an adoption would keep, change or refuse of this node: ``{"refused": [...], "changed": [...], "kept": [...]}``.
+    Internal. Return what an adoption would keep, change or refuse of this node. Nothing is changed.
 
-    The CIB, corosync.conf and whether the server takes the pillar's settings; where the database runs also its mount, variables and
-    accounts, and ``mounted`` lists the mount point. Nothing is changed.
+    ``{"refused": [...], "changed": [...], "kept": [...]}``, of the CIB, corosync.conf and whether the server takes the
+    pillar's settings; where the database runs also of its mount, variables and accounts, and ``mounted`` lists the
+    mount point.
 
     CLI Example:
 
@@ -169,22 +172,22 @@ def adoption() -> dict[str, list[str]]:
 
         salt 'db*' hadb.adoption
     """
-    return survey.adoption(host(globals()))
+    return existing_cluster.adoption(host(globals()))
 
 
-def facts(topics: Iterable[str], pillar: Mapping[str, Any] | None = None) -> dict[str, Any]:
+def facts(topics: Sequence[str], pillar: Mapping[str, Any] | None = None) -> facts_ops.Facts:
     """
     Internal. Return what this node knows about the given topics.
 
     topics
-        A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``, ``cluster``, ``clients``, ``access``,
-        ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``, ``unfit``, ``certificates``, ``backup``,
-        ``offsite``, ``feature_set``, ``switchover``, ``top``, ``clock``.
+        A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``,
+        ``cluster``, ``clients``, ``access``, ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``,
+        ``unfit``, ``certificates``, ``backup``, ``offsite``, ``feature_set``, ``switchover``, ``top``, ``clock``.
     pillar
         What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
 
-    Each topic's value is its facts, or ``{"error": text}`` when it could not be read. ``digest`` is added: the
-    fingerprint of the pillar that they were read by.
+    Each topic's value is its facts, or ``{"error": text}`` when it could not be read. Added are ``digest``, the
+    fingerprint of the pillar that they were read by, and ``release``, that of hadb on this node.
 
     CLI Example:
 
@@ -208,18 +211,20 @@ def answering(addresses: list[str]) -> dict[str, str | None]:
 
         salt db1 hadb.answering '[10.20.0.50]'
     """
-    return facts_ops.answering(host(globals()), addresses)
+    return network.mac_addresses(host(globals()), addresses)
 
 
-def said(days: float = 30) -> list[list[Any]]:
+@arguments.checked
+def said(days: float = 30) -> list[history.LogLine]:
     """
-    Internal. Return the lines of this node's journal, and of its server's log, that tell of outages and of their causes.
+    Internal. Return the lines of this node's journal, and of its server's log, that tell of outages and their causes.
 
     days
         How far to look back; the journal may not reach so far.
 
-    ``[[seconds since 1970, "corosync", "[KNET  ] link: host: 2 link: 0 is down"], ...]``. ``salt-run hadb.history`` and ``hadb.why``
-    join both nodes'. The first line, ``journal begins``, says from when on nothing is missing.
+    ``[[seconds since 1970, "corosync", "[KNET  ] link: host: 2 link: 0 is down"], ...]``. The first line,
+    ``journal begins``, says from when on nothing is missing. ``salt-run hadb.history`` and ``hadb.why`` join both
+    nodes'.
 
     CLI Example:
 
@@ -227,12 +232,13 @@ def said(days: float = 30) -> list[list[Any]]:
 
         salt db1 hadb.said days=1
     """
-    return history.said(host(globals()), days)
+    return history.log_lines(host(globals()), days)
 
 
-def collect(hours: int = 24) -> dict[str, int]:
+@arguments.checked
+def collect(hours: int = 24) -> support_data.ArchiveSize:
     """
-    Internal. Put what a support case needs to know of this node into an archive here; no secret of the pillar is in it.
+    Internal. Put what a support case needs to know of this node into an archive here, without the pillar's secrets.
 
     hours
         How much of the journal.
@@ -248,6 +254,7 @@ def collect(hours: int = 24) -> dict[str, int]:
     return support_data.collect(host(globals()), hours)
 
 
+@arguments.checked
 def collected(offset: int = 0) -> str:
     """
     Internal. Return a part of what ``collect`` has put together, as base64; nothing behind its end.
@@ -261,4 +268,4 @@ def collected(offset: int = 0) -> str:
 
         salt db1 hadb.collected offset=524288
     """
-    return support_data.collected(host(globals()), offset)
+    return support_data.read_part(host(globals()), offset)

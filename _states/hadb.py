@@ -118,7 +118,7 @@ def packages_whole(name):
     """
 
     def plan():
-        if node_ops.half_installed(host(globals())):
+        if system.half_installed(host(globals())):
             return Plan((Step("finish_installation", "packages", "half installed", "installed"),))
         return Plan()
 
@@ -314,7 +314,7 @@ def node_reported(name):
           hadb.node_reported: []
     """
     try:
-        lacking = node_ops.lacking(host(globals()))
+        lacking = node_ops.missing_parts(host(globals()))
     except HadbError as error:
         return _ret(name, True, f"Cannot tell what is missing: {error}")
     if lacking:

@@ -1,11 +1,10 @@
 """hadb's own code on a node. Salt knows its function as ``hadb``, like those of ``hadb.py``."""
 
 from pathlib import Path
-from typing import Any
 
 from hadb_core.effects import installation
 from hadb_core.errors import HadbError
-from hadb_core.outcome import converge
+from hadb_core.outcome import StateResult, converge
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
 
@@ -16,7 +15,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def code_installed(name: str) -> dict[str, Any]:
+def code_installed(name: str) -> StateResult:
     """
     A directory holds the ``hadb_core`` of this minion's modules, for the services that run without Salt.
 

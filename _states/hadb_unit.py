@@ -4,7 +4,7 @@ from typing import Any
 
 from hadb_core.errors import HadbError
 from hadb_core.ops import units
-from hadb_core.process import run
+from hadb_core.outcome import StateResult
 from hadb_minion import host
 
 __virtualname__ = "hadb_unit"
@@ -14,7 +14,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def enabled(name: str) -> dict[str, Any]:
+def enabled(name: str) -> StateResult:
     """Ensure that a unit starts at boot, whether it runs or not.
 
     name
@@ -25,12 +25,12 @@ def enabled(name: str) -> dict[str, Any]:
         corosync:
           hadb_unit.enabled: []
     """
-    if units.well(host(globals()), name):
-        return _well(name, f"{name} starts at boot")
+    if units.is_enabled(host(globals()), name):
+        return _unchanged(name, f"{name} starts at boot")
     return _service("enabled", name)
 
 
-def running(name: str) -> dict[str, Any]:
+def running(name: str) -> StateResult:
     """Ensure that a unit runs and starts at boot; a change of what it watches restarts it.
 
     name
@@ -41,15 +41,15 @@ def running(name: str) -> dict[str, Any]:
         blk-availability:
           hadb_unit.running: []
     """
-    if units.well(host(globals()), name, running=True):
-        return _well(name, f"{name} runs, and starts at boot")
+    if units.is_enabled(host(globals()), name, running=True):
+        return _unchanged(name, f"{name} runs, and starts at boot")
     if not __opts__["test"]:
         # A unit that this one triggers may have been removed and written again; Salt only looks at this one.
         __salt__["service.systemctl_reload"]()
     return _service("running", name, enable=True)
 
 
-def told(name: str) -> dict[str, Any]:
+def told(name: str) -> StateResult:
     """Have a unit read its configuration again (SIGHUP), if it runs; for use with ``onchanges``.
 
     name
@@ -61,15 +61,14 @@ def told(name: str) -> dict[str, Any]:
           hadb_unit.told: []
     """
     if not __opts__["test"]:
-        # One that does not run reads it at its start.
         try:
-            run(host(globals()).run_all, ["systemctl", "kill", "--signal=HUP", name], answers=range(256))
+            units.send_sighup(host(globals()), name)
         except HadbError as error:
             return {"name": name, "result": False, "changes": {}, "comment": str(error)}
-    return _well(name, f"{name} reads its configuration again")
+    return _unchanged(name, f"{name} reads its configuration again")
 
 
-def mod_watch(name: str, sfun: str = "running", __reqs__: Any = None) -> dict[str, Any]:
+def mod_watch(name: str, sfun: str = "running", __reqs__: Any = None) -> StateResult:
     """Restart a unit; Salt calls this when something has changed that the unit watches.
 
     name
@@ -87,10 +86,10 @@ def mod_watch(name: str, sfun: str = "running", __reqs__: Any = None) -> dict[st
     return _service("mod_watch", name, sfun=sfun)
 
 
-def _well(name: str, comment: str) -> dict[str, Any]:
+def _unchanged(name: str, comment: str) -> StateResult:
     return {"name": name, "result": True, "changes": {}, "comment": comment}
 
 
-def _service(function: str, name: str, **how: Any) -> dict[str, Any]:
-    done: dict[str, Any] = __states__[f"service.{function}"](name, **how)
+def _service(function: str, name: str, **how: Any) -> StateResult:
+    done: StateResult = __states__[f"service.{function}"](name, **how)
     return done

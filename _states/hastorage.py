@@ -69,7 +69,7 @@ def multipath_configured(name, luns, settings, cluster_name=""):
         steps, remarks = _multipath_conf_steps(multipath_config.render(shared, settings, key), shared)
         # On a blank node the package starts and enables it.
         if salt.utils.path.which("multipathd") and not (
-            units.well(host(globals()), "multipathd", running=True)
+            units.is_enabled(host(globals()), "multipathd", running=True)
             or (__salt__["service.status"]("multipathd") and __salt__["service.enabled"]("multipathd"))
         ):
             steps.append(Step("start_multipathd", "service multipathd", "stopped or disabled", "running and enabled"))

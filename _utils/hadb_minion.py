@@ -7,7 +7,9 @@ from pathlib import Path
 from typing import Any, NamedTuple, TypedDict, cast
 
 import salt.utils.yaml
+import salt.version
 
+import hadb_handshake
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.orch import prerequisites
@@ -56,6 +58,7 @@ class Minion:
         self._salt = dunders["__salt__"]
         self._pillar = dunders["__pillar__"]
         self._grains = dunders["__grains__"]
+        self._dunders = dunders
 
     @property
     def is_master(self) -> bool:
@@ -66,12 +69,16 @@ class Minion:
         """Return what operations are handed."""
         return Host(
             minion_id=self.opts.get("id", ""),
+            master_address=str(self.opts.get("master_ip", "")),
+            salt_version=salt.version.__version__,
             grains=self._grains,
             document=self.document,
             faults=self.faults,
             pillar=self._pillar,
             progress=lambda line: self._salt["event.fire_master"]({"line": line}, PROGRESS),
             jobs=lambda: self._salt["saltutil.running"](),
+            top_environments=self._top_environments,
+            code_version=lambda: hadb_handshake.version(self._dunders, None),
         )
 
     def document(self) -> Document:
@@ -93,6 +100,14 @@ class Minion:
         if self._given_pillar() and not self._faults_of_given_pillar():
             options["pillar"] = self._given_pillar()
         return options
+
+    def _top_environments(self) -> list[str]:
+        if "/saltext/" in self._dunders["__file__"]:
+            return []
+        matches = self._salt["state.show_top"](queue=False, concurrent=True)
+        # A fault of the site's top file is none of this job.
+        self.context.pop("retcode", None)
+        return list(matches) if isinstance(matches, Mapping) else []
 
     def _layers(self) -> tuple[dict[str, Any], dict[str, Any], str, Any]:
         formula = self._formula()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, ParamSpec, Protocol, TypedDict, TypeVar, cast
 
@@ -46,17 +46,25 @@ class Host:
         Sends a line to the runner that waits on the master.
     jobs
         Returns the minion's other jobs.
+    top_environments
+        Returns the environments from which a highstate syncs hadb's modules; none if they are the Python package's.
+    code_version
+        Returns what ``hadb.version`` does.
     """
 
     run_all: process.RunAll = process.bounded
     find: Callable[[str], str | None] = process.find
     minion_id: str = ""
+    master_address: str = ""
+    salt_version: str = ""
     grains: Mapping[str, Any] = field(default_factory=dict)
     document: Callable[[], Document] = _without_salt
     faults: Callable[[], list[str]] = _without_salt
-    pillar: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    pillar: MutableMapping[str, Any] = field(default_factory=dict, repr=False)
     progress: Callable[[str], object] = lambda _line: None
     jobs: Callable[[], Sequence[Job]] = tuple
+    top_environments: Callable[[], list[str]] = list
+    code_version: Callable[[], Mapping[str, object]] = dict
 
     def run(
         self,

@@ -1,70 +1,65 @@
-"""What this node's journal says of the cluster's failures."""
+"""What this node's journal and its server's log say of the cluster's outages."""
 
 from __future__ import annotations
 
 import json
 import re
 import time
-from collections.abc import Iterator
-from typing import Any
+from typing import TypeAlias
 
 from hadb_core import files
 from hadb_core.database import db_log
 from hadb_core.host import Host, remote
 from hadb_core.past import outages, signs
-from hadb_core.process import run
+
+# Seconds since 1970, the program, its message. The wire makes a list of it.
+LogLine: TypeAlias = tuple[float, str, str]
 
 _MICROSECONDS = 1e6
-# A journal of some gigabytes on a busy disk.
-_SECONDS = 120
+# Seconds for a journal of some gigabytes on a busy disk.
+_TIMEOUT = 120
 # A path that comes and goes says the same all day: the newest lines, and the end of the server's log.
-_LINES = 5000
-_LOG = 1 << 20  # bytes
+_MOST_LINES = 5000
+_MOST_LOG_BYTES = 1 << 20
 # Of one file of the journal; an empty one has 0.
 _FIRST_ENTRY = re.compile(r"^Head realtime timestamp: .*\(([1-9a-f][0-9a-f]*)\)$", re.MULTILINE)
 
 
 @remote("hadb.said")
-def said(host: Host, days: float = 30) -> list[list[Any]]:
-    """Return the lines of this node's journal, and of its server's log, that tell of outages and of their causes.
-
-    days
-        How far to look back; the journal may not reach so far.
-
-    ``[[seconds since 1970, "corosync", "[KNET  ] link: host: 2 link: 0 is down"], ...]``. ``salt-run hadb.history`` and ``hadb.why``
-    join both nodes'. The first line, ``journal begins``, says from when on nothing is missing.
-    """
+def log_lines(host: Host, days: float = 30) -> list[LogLine]:
+    """Return the lines that tell of outages and their causes. The first says from when on nothing is missing."""
     seconds = float(days) * 86400
-    journal = list(_journal(host, seconds))
-    begins = _oldest(host) if len(journal) < _LINES else min(line[0] for line in journal)
-    return [[begins, *signs.BEGINS], *journal, *_server(host, seconds)]
+    journal = _journal(host, seconds)
+    begins = _journal_start(host) if len(journal) < _MOST_LINES else min(at for at, _, _ in journal)
+    log = files.end(host.document()["database"]["error_log"], _MOST_LOG_BYTES)
+    return [(begins, *signs.BEGINS), *journal, *db_log.errors(log, time.time() - seconds)]
 
 
-def _oldest(host: Host) -> float:
+def _journal(host: Host, seconds: float) -> list[LogLine]:
+    lines = host.run(
+        "journalctl",
+        f"--since=-{int(seconds)}s",
+        f"--lines={_MOST_LINES}",
+        "--output=json",
+        "--output-fields=MESSAGE,SYSLOG_IDENTIFIER",
+        *(f"--identifier={program}" for program in signs.SPEAKERS),
+        f"--grep={signs.WORDS}|{outages.WORDS}",
+        answers=(0, 1),  # 1: nothing matches
+        timeout=_TIMEOUT,
+    ).out.splitlines()
+    return [
+        (
+            int(entry["__REALTIME_TIMESTAMP"]) / _MICROSECONDS,
+            str(entry.get("SYSLOG_IDENTIFIER")),
+            str(entry.get("MESSAGE")),
+        )
+        for entry in (json.loads(line) for line in lines if line.startswith("{"))
+    ]
+
+
+def _journal_start(host: Host) -> float:
     """Return the time of the journal's first entry; it may have been rotated, or kept in memory only."""
-    headers = run(host.run_all, ["journalctl", "--system", "--header"], answers=(0, 1), timeout=_SECONDS).out
+    headers = host.run("journalctl", "--system", "--header", answers=(0, 1), timeout=_TIMEOUT).out
     return min(
         (int(first, 16) / _MICROSECONDS for first in _FIRST_ENTRY.findall(headers)), default=time.time()
     )
-
-
-def _journal(host: Host, seconds: float) -> Iterator[list[Any]]:
-    ask = [
-        "journalctl",
-        f"--since=-{int(seconds)}s",
-        f"--lines={_LINES}",
-        "--output=json",
-        "--output-fields=MESSAGE,SYSLOG_IDENTIFIER",
-        *(f"--identifier={speaker}" for speaker in signs.SPEAKERS),
-        f"--grep={signs.WORDS}|{outages.WORDS}",
-    ]
-    # 1: nothing matches.
-    lines = run(host.run_all, ask, answers=(0, 1), timeout=_SECONDS).out.splitlines()
-    for entry in (json.loads(line) for line in lines if line.startswith("{")):
-        at = int(entry["__REALTIME_TIMESTAMP"]) / _MICROSECONDS
-        yield [at, str(entry.get("SYSLOG_IDENTIFIER")), str(entry.get("MESSAGE"))]
-
-
-def _server(host: Host, seconds: float) -> Iterator[list[Any]]:
-    log = files.end(host.document()["database"]["error_log"], _LOG)
-    yield from (list(one) for one in db_log.errors(log, time.time() - seconds))

@@ -1,28 +1,26 @@
-"""Units of systemd, looked at with one question where Salt's ``service`` asks three to seven."""
+"""Units of systemd, looked at with one command where Salt's ``service`` runs three to seven."""
 
 from __future__ import annotations
 
-from typing import Any
-
 from hadb_core.errors import CommandFailed
 from hadb_core.host import Host
-from hadb_core.process import run
 
-_WELL = {"LoadState": "loaded", "UnitFileState": "enabled", "NeedDaemonReload": "no"}
+_ENABLED = {"LoadState": "loaded", "UnitFileState": "enabled", "NeedDaemonReload": "no"}
 
 
-def well(host: Host, name: str, running: bool = False) -> bool:
-    """Return whether a unit starts at boot, as its files say today.
+def is_enabled(host: Host, name: str, running: bool = False) -> bool:
+    """Return whether a unit starts at boot as its files say now, and with ``running`` whether it also runs.
 
-    name
-        The unit; without a suffix a service.
-    running
-        It also has to run. False is no verdict: systemd may not have answered.
+    False is no verdict: systemd may not have answered.
     """
-    wanted: dict[str, Any] = {**_WELL, "ActiveState": "active"} if running else _WELL
-    argv = ["systemctl", "show", f"--property={','.join(wanted)}", "--", name]
+    wanted = {**_ENABLED, "ActiveState": "active"} if running else _ENABLED
     try:
-        said = run(host.run_all, argv).out
+        shown = host.run("systemctl", "show", f"--property={','.join(wanted)}", "--", name).out
     except CommandFailed:
         return False
-    return dict(line.split("=", 1) for line in said.splitlines() if "=" in line) == wanted
+    return dict(line.split("=", 1) for line in shown.splitlines() if "=" in line) == wanted
+
+
+def send_sighup(host: Host, name: str) -> None:
+    """Have a unit read its configuration again. One that does not run is no failure: it reads it at its start."""
+    host.run("systemctl", "kill", "--signal=HUP", name, answers=range(256))
