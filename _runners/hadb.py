@@ -22,12 +22,24 @@ from hadb_core import arguments, resources
 from hadb_core.checks import listing, table
 from hadb_core.database import db_binlog
 from hadb_core.errors import MasterDown
-from hadb_core.findings import DOWN, ERROR, MINION, WARNING, Finding, absent, is_error, report, unfenceable
+from hadb_core.findings import (
+    DOWN,
+    ERROR,
+    MINION,
+    WARNING,
+    Finding,
+    absent,
+    has_other_code,
+    is_error,
+    report,
+    unfenceable,
+)
 from hadb_core.orch import neighbours, preflight, progress, proofs, rehearsal, remote, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pillar import account_faults
 from hadb_core.pillar import document as documents
 from hadb_core.status import headline, standstill
+from hadb_remote import Master, master_for
 
 __virtualname__ = "hadb"
 
@@ -39,10 +51,10 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-_told = hadb_salt.told(lambda: __context__)
+_command = hadb_salt.runner_command(lambda: __context__)
 
 
-@hadb_salt.told(lambda: __context__, unchecked=["test"])
+@hadb_salt.runner_command(lambda: __context__, unchecked=["test"])
 def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, Any]:
     """
     Run ``hadb.orch`` and print each phase, node and result as it happens, with the time passed.
@@ -69,8 +81,8 @@ def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, An
 
 @arguments.checked
 def _deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, Any]:
-    master = hadb_salt.functions(__opts__, cluster)
-    kwarg: dict[str, Any] = {"test": test, **master["hadb.this_run"]()}
+    master = master_for(__opts__, cluster)
+    kwarg: dict[str, Any] = {"test": test, **master.run_options()}
     if cluster:
         kwarg["pillar"] = {"hadb_cluster": cluster}
     result = hadb_watch.orchestrate(__opts__, "hadb.orch", kwarg, _minions(master))
@@ -80,7 +92,7 @@ def _deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, A
     return _failed(shown) if shown["result"] == "FAILED" else shown
 
 
-@_told
+@_command
 def watch(cluster: str | None = None) -> dict[str, Any]:
     """
     Print what hadb does on the nodes until you interrupt it. Use it in a second terminal.
@@ -94,11 +106,11 @@ def watch(cluster: str | None = None) -> dict[str, Any]:
 
         salt-run hadb.watch
     """
-    hadb_watch.until_interrupted(__opts__, _minions(hadb_salt.functions(__opts__, cluster)))
+    hadb_watch.until_interrupted(__opts__, _minions(master_for(__opts__, cluster)))
     return {}
 
 
-@_told
+@_command
 def status(cluster: str | None = None) -> dict[str, Any]:
     """
     Show where the database and the fence devices run, with failures, holds and pending actions.
@@ -130,14 +142,14 @@ def status(cluster: str | None = None) -> dict[str, Any]:
 
 
 def _status(cluster: str | None) -> dict[str, Any]:
-    master = hadb_salt.functions(__opts__, cluster)
-    settings = master["hadb.document"]()
+    master = master_for(__opts__, cluster)
+    settings = master.document()
     if not settings.get("nodes") and not cluster and (clusters := hadb_clusters.known(__opts__)):
         return _all(master, clusters)
     # Only hadb's own agent leaves a note of when it has switched a node off.
     remembered = ["fenced"] if cib_fencing.gives_head_start(settings) else []
     offsite = ["offsite"] if "offsite" in settings.get("backup", {}) else []
-    facts = master["hadb_master.facts"](["cluster", "takeover", *remembered, *offsite], quick=True)
+    facts = master.facts(["cluster", "takeover", *remembered, *offsite], quick=True)
     views = {
         node: known["cluster"]
         for node, known in facts.items()
@@ -161,6 +173,10 @@ def _status(cluster: str | None) -> dict[str, Any]:
     untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
     why = [*untold, *waits, *holds]
     seen = (best, where, None if is_error(foreseen) else foreseen, why, bmc)
+    # Of a node with other code nothing but its line can be read.
+    with_other_code = {node: minion for node, minion in master.nodes().items() if has_other_code(facts[node])}
+    if with_other_code and not best and (lines := master.headlines(with_other_code).found):
+        return _status_by_line(min(lines.values(), key=headline.badness), absent(settings["nodes"], facts))
     summary = headline.line(*seen)
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
@@ -187,7 +203,19 @@ def _status(cluster: str | None) -> dict[str, Any]:
     return _failed(found, code) if code else found
 
 
-@_told
+def _status_by_line(line: str, untold: Sequence[Finding]) -> dict[str, Any]:
+    """Return the status as a node itself has it, and why the nodes tell no more."""
+    found = {
+        "cluster": line,
+        "nodes": {one.node: f"{one.found}: {one.remedy}" for one in untold},
+        "findings": listing.entries(untold, WARNING),
+    }
+    found = hadb_salt.shown(__opts__, "hadb.status", found, lambda: f"{line}\n{report(untold)}")
+    code = headline.code(line)
+    return _failed(found, code) if code else found
+
+
+@_command
 def verify(cluster: str | None = None) -> dict[str, Any]:
     """
     Run all checks, read-only. When one fails, the findings are returned and the exit code is 1.
@@ -205,18 +233,18 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
 
         salt-run hadb.verify
     """
-    master = hadb_salt.functions(__opts__, cluster)
-    if not master["hadb.faults"]():
+    master = master_for(__opts__, cluster)
+    if not master.faults():
         # The pillar's fingerprint leaves passwords out, so nothing else would bring the nodes a new one.
-        master["hadb_master.ask"]("saltutil.refresh_pillar", kwarg={"wait": True}, quick=True)
-    facts = master["hadb_master.facts"](
+        master.refresh_pillar(quick=True)
+    facts = master.facts(
         # The clocks first: what is asked before takes longer on one node than on the other.
         sorted(
             {"takeover", *(topic for topics in proofs.TOPICS.values() for topic in topics)},
             key=lambda one: (one != "system", one),
         )
     )
-    settings = master["hadb.document"]()
+    settings = master.document()
     away = absent(settings["nodes"], facts)
     # Of a site without SBD, that proof is listed only where it fails.
     listed = [proof for proof in proofs.TOPICS if proof != "sbd" or "sbd" in settings["fencing"]]
@@ -244,7 +272,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
     return _failed(result) if outages else result
 
 
-@_told
+@_command
 def check(cluster: str | None = None) -> dict[str, Any]:
     """
     Run the preflight checks of the pillar, nodes, LUNs and BMCs, without changing the nodes.
@@ -263,19 +291,19 @@ def check(cluster: str | None = None) -> dict[str, Any]:
 
         salt-run hadb.check
     """
-    master = hadb_salt.functions(__opts__, cluster)
-    if old := master["hadb_master.older"]():
+    master = master_for(__opts__, cluster)
+    if old := str(master.older() or ""):
         return _reported("hadb.check", {"master": old}, listing.of_sentences([old], "modules"))
-    if faults := master["hadb.faults"]():
+    if faults := master.faults():
         return _reported("hadb.check", {"pillar": faults}, listing.of_sentences(faults, "pillar"))
-    if lacking := master["hadb_master.prepare"]()["findings"]:
+    if lacking := master.prepare().findings:
         unprepared = {"pillar": "valid", "preflight": "\n".join(lacking)}
         return _reported("hadb.check", unprepared, listing.of_sentences(lacking, MINION))
-    document = master["hadb.document"]()
+    document = master.document()
     remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
     if document["backup"].get("directory") and document["backup"]["log"]:
         remarks += db_binlog.remarks(document["database"]["settings"])
-    facts = master["hadb_master.facts"]([*_PREFLIGHT, "top"])
+    facts = master.facts([*_PREFLIGHT, "top"])
     remarks += _of_neighbours(
         master, document, {node: known.pop("top", None) for node, known in facts.items()}
     )
@@ -292,10 +320,10 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     return _reported("hadb.check", result, takeover.with_own_codes(found, facts), others)
 
 
-def _of_neighbours(master: Any, document: Mapping[str, Any], tops: Mapping[str, Any]) -> list[str]:
+def _of_neighbours(master: Master, document: Mapping[str, Any], tops: Mapping[str, Any]) -> list[str]:
     """Return what the site's other use of Salt does to this cluster. ``tops`` is each node's topic ``top``."""
     minions = documents.minion_ids(document)
-    environment = master["hadb.this_run"]().get("saltenv", "base")
+    environment = master.run_options().get("saltenv", "base")
     found = [
         *neighbours.with_the_pillar(minions.values(), hadb_clusters.with_a_pillar(__opts__), __opts__["id"]),
         *neighbours.without_the_modules(minions, tops, environment),
@@ -303,11 +331,11 @@ def _of_neighbours(master: Any, document: Mapping[str, Any], tops: Mapping[str, 
     return list(map(str, found))
 
 
-def _of_running_cluster(master: Any, facts: Mapping[str, Any]) -> tuple[list[Finding], list[Finding]]:
+def _of_running_cluster(master: Master, facts: Mapping[str, Any]) -> tuple[list[Finding], list[Finding]]:
     """Return the outages and the other findings of the table's checks. Blank nodes, which would fail most, have none."""
     # The server's paths are in force once Pacemaker manages it.
     is_built = any(known.get("system", {}).get("paths") for known in facts.values())
-    checked = master["hadb_master.facts"](["takeover", "unfit", "access"]) if is_built else {}
+    checked = master.facts(["takeover", "unfit", "access"]) if is_built else {}
     others = [
         *proofs.of_access(checked, warning=False),
         *takeover.findings(checked),
@@ -329,23 +357,23 @@ def _failed(result: dict[str, Any], code: int = 1) -> dict[str, Any]:
     return hadb_salt.failed(__context__, result, code)
 
 
-def _silent_device(master: Any, settings: Mapping[str, Any]) -> list[Finding]:
+def _silent_device(master: Master, settings: Mapping[str, Any]) -> list[Finding]:
     """Return why the minion that is to run the quorum device does not answer."""
     minion = settings["corosync"].get("quorum_device", {}).get("minion")
     if not minion:
         return []
-    failed = master["hadb_master.ask"]("test.ping", nodes={remote.DEVICE: minion})["failed"]
+    failed = master.send("test.ping", nodes={remote.DEVICE: minion}).failed
     return [Finding(name, MINION, "", why["error"], why["remedy"]) for name, why in failed.items()]
 
 
-def _bmc(master: Any, settings: Mapping[str, Any], node: str) -> str:
+def _bmc(master: Master, settings: Mapping[str, Any], node: str) -> str:
     """Return why the other node cannot fence this one, as its BMC says it, ``""`` when nobody knows."""
     peer = documents.peer_of(settings, node)
-    known = master["hadb_master.facts"](["bmc"], quick=True).get(peer, {}).get("bmc", {})
+    known = master.facts(["bmc"], quick=True).get(peer, {}).get("bmc", {})
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
 
 
-def _outdated(master: Any, views: Mapping[str, Any], best: Mapping[str, Any]) -> Finding | None:
+def _outdated(master: Master, views: Mapping[str, Any], best: Mapping[str, Any]) -> Finding | None:
     """Return that a node which answers is too old to join the cluster."""
     outside = [
         node
@@ -354,30 +382,30 @@ def _outdated(master: Any, views: Mapping[str, Any], best: Mapping[str, Any]) ->
     ]
     if not outside:
         return None
-    told = master["hadb_master.facts"](["feature_set"], quick=True)
+    told = master.facts(["feature_set"], quick=True)
     return standstill.outdated(outside[0], {node: known.get("feature_set") for node, known in told.items()})
 
 
-def _minions(master: Any) -> Collection[str]:
+def _minions(master: Master) -> Collection[str]:
     """Return the minions of the cluster that the master's functions are for; none without a valid pillar."""
-    if master["hadb.faults"]():
+    if master.faults():
         return ()
-    settings = master["hadb.document"]()
+    settings = master.document()
     device = settings["corosync"].get("quorum_device", {}).get("minion")
     return [*documents.minion_ids(settings).values(), *([device] if device else [])]
 
 
-def _all(master: Any, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
+def _all(master: Master, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
     """Return one line for each cluster, the worst first; all minions are asked at the same time."""
     minions = {minion: minion for ids in clusters for minion in sorted(ids)}
-    answered = master["hadb_master.ask"]("pacemaker.headline", nodes=minions, quick=True)
-    found = answered["found"]
+    answered = master.headlines(minions)
+    found = answered.found
     lines = []
     for ids, label in clusters.items():
         # Of the node that knows most: one that is cut off takes the other for lost.
         told = sorted((found[minion] for minion in ids if minion in found), key=headline.badness)
-        errors = {one: why for one, why in answered["failed"].items() if one in ids and not why["silent"]}
-        unknown = f"UNKNOWN: {remote.told(errors) or 'no minion answers'}"
+        errors = {one: why for one, why in answered.failed.items() if one in ids and not why["silent"]}
+        unknown = f"UNKNOWN: {remote.describe_failures(errors) or 'no minion answers'}"
         lines.append((told[0] if told else unknown, f"{label} ({', '.join(sorted(ids))})"))
     lines.sort(key=lambda one: (-headline.badness(one[0]), one[1]))
     listed = {"clusters": [f"{name}: {line}" for line, name in lines]}
@@ -387,7 +415,7 @@ def _all(master: Any, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
 
 def _node_status(node: str, facts: Mapping[str, Any], best: Mapping[str, Any] | None) -> str:
     away = absent([node], facts)
-    if away and best and best["nodes"].get(node, {}).get("online"):
+    if away and not has_other_code(facts[node]) and best and best["nodes"].get(node, {}).get("online"):
         return f"{away[0].found}, but it is online in the cluster: `df -h /var; systemctl status salt-minion` there"
     if away:
         return f"{away[0].found}: {away[0].remedy}"

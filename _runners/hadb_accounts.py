@@ -9,6 +9,7 @@ import hadb_interrupts
 import hadb_salt
 from hadb_core.database import db_access
 from hadb_core.errors import Invalid
+from hadb_core.ops import accounts as accounts_ops
 from hadb_pair import Pair
 
 __virtualname__ = "hadb"
@@ -18,7 +19,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def accounts(
     cluster: str | None = None, apply: bool = False, close: str | Sequence[str] = (), test: bool = False
 ) -> dict[str, Any]:
@@ -51,7 +52,7 @@ def accounts(
     if faults := pair.refresh_pillar(pair.active):
         raise Invalid(faults)
     hadb_interrupts.leaves(f"{pair.command('accounts')} shows what is left to do")
-    done = pair.do("dbcontent.access", apply=applies, close=close, through=pair.active)
+    done = pair.do(accounts_ops.access, pair.active)(apply=applies, close=close)
     changes = [db_access.in_words(path, **one) for path, one in done["changes"].items()]
     result = {
         **({} if applies else {"accounts": done["accounts"]}),

@@ -10,10 +10,12 @@ import hadb_watch
 from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
-from hadb_core.orch import remote
+from hadb_core.ops import cib_adoption, survey
 from hadb_core.orch.progress import summary
 from hadb_core.pillar import document as documents
+from hadb_core.settings import Document
 from hadb_pair import say
+from hadb_remote import Master, master_for
 
 __virtualname__ = "hadb"
 
@@ -24,7 +26,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool = False) -> Any:
     """
     Adopt a cluster that was built by hand, while its database runs.
@@ -50,11 +52,11 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
         salt-run hadb.adopt db1 db2
         salt-run hadb.adopt db1 db2 yes=True
     """
-    master = hadb_salt.functions(__opts__, first)
-    settings = master["hadb.document"]()
+    master = master_for(__opts__, first)
+    settings = master.document()
     if not settings.get("nodes"):
         return __salt__["hadb.discover"](first, second, "" if test else to)
-    if faults := master["hadb.faults"]():
+    if faults := master.faults():
         raise HadbError("\n".join(faults))
     foreseen = _foreseen(master, settings)
     if foreseen.get("refused"):
@@ -70,7 +72,7 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
     with hadb_watch.shown(__opts__, minions):
         for orchestration in _ORCHESTRATIONS:
             done = __salt__["state.orchestrate"](
-                orchestration, pillar={"hadb_cluster": first}, **master["hadb.this_run"]()
+                orchestration, pillar={"hadb_cluster": first}, **master.run_options()
             )
             told = summary(next(iter(done["data"].values())))
             if told["result"] == "FAILED":
@@ -78,26 +80,21 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
     return told
 
 
-def _foreseen(master: Any, settings: dict[str, Any]) -> dict[str, Any]:
+def _foreseen(master: Master, settings: Document) -> dict[str, Any]:
     """Return what becomes of all that the pair has, and what it costs."""
     minions = documents.minion_ids(settings)
     node = settings["bootstrap_node"]
-    lacking = master["hadb_master.prepare"](minions)["findings"]
+    lacking = master.prepare(minions).findings
     if lacking:
         raise HadbError("\n".join(lacking))
-    answered = master["hadb_master.ask"]("pacemaker.adoption", [settings], nodes={node: minions[node]})
-    if answered["failed"]:
-        raise HadbError(remote.told(answered["failed"]))
-    found = answered["found"][node]
+    found = master.ask(cib_adoption.adoption, {node: minions[node]})(settings).of_all()[node]
     if not found["goes"] and not found["under_way"]:
         return {"result": "the cluster is hadb's: `salt-run hadb.deploy` does the rest"}
     if found["under_way"]:
         return {"result": "an adoption was interrupted: `salt-run hadb.adopt ... yes=True` resumes it"}
-    answered = master["hadb_master.ask"]("hadb.adoption", nodes=minions)
-    if answered["failed"]:
-        raise HadbError(remote.told(answered["failed"]))
-    fates = items.joined(answered["found"])
-    if not any(found.get(items.HAS_VOLUME) for found in answered["found"].values()):
+    of_nodes = master.ask(survey.adoption, minions)().of_all()
+    fates = items.joined(of_nodes)
+    if not any(found.get(items.HAS_VOLUME) for found in of_nodes.values()):
         raise HadbError(
             "the database runs on no node, or not at the pillar's mount point: start it, or correct the pillar"
         )

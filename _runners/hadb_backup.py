@@ -11,6 +11,7 @@ from hadb_core.backup.servers import trial
 from hadb_core.backup.store import timelines
 from hadb_core.backup.tables import census, kept, single
 from hadb_core.errors import HadbError, Refused
+from hadb_core.ops import backup_copies, backup_offsite, backups, database_restores, restores, server_online
 from hadb_core.orch import tables
 from hadb_pair import Pair, Silent, say
 
@@ -21,7 +22,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-_told = hadb_salt.told(lambda: __context__)
+_command = hadb_salt.runner_command(lambda: __context__)
 _OLD_OR_NEW = "the databases are all old or all new; `salt-run hadb.backup test=True` lists replaced tables"
 _INTACT = (
     "the data is intact, either old or restored. The same command finishes it; "
@@ -29,7 +30,7 @@ _INTACT = (
 )
 
 
-@_told
+@_command
 def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
     Back up the running database, and list the backups, the restorable times, and the old data that restores keep.
@@ -56,7 +57,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     if not test:
         pair.require_database()
         how = (directory, pair.settings["backup"]["keep"], database["config_file"], database["socket"])
-        made = pair.watch("dbbackup.make", *how, through=pair.active)
+        made = pair.watch(backups.make, pair.active)(*how)
         if "skipped" in made:
             raise HadbError(f"{made['skipped']}: `salt-run hadb.status`")
         done = {
@@ -91,7 +92,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     )
 
 
-@_told
+@_command
 def restore(
     name: str = "",
     database: str | list[str] = "*",
@@ -154,21 +155,26 @@ def restore(
     directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
     if not node:
         raise HadbError("no node has the volume: `salt-run hadb.status` says why")
-    how = {"through": node, "socket": server["socket"], "test": test}
-    source = {"name": name, "replace": replace, "config": server["config_file"], **_until(until)}
+    how: dict[str, Any] = {"socket": server["socket"], "test": test}
+    source: dict[str, Any] = {
+        "name": name,
+        "replace": replace,
+        "config": server["config_file"],
+        **_until(until),
+    }
     verb = "Would restore" if test else "Restored"
     if goal and not isinstance(goal, str):
         _refuse_lesser(pair, node, goal)
-    # Only where it is given: a node may still have modules that do not know it.
-    consent: dict[str, Any] = {"allow_damaged": True} if allow_damaged else {}
     if remove:
-        done = pair.do("dbbackup.undo", directory, dump=name, remove=True, **how)
+        done = pair.do(restores.undo, node)(directory, dump=name, remove=True, **how)
         return {
             "result": f"{'Would remove' if test else 'Removed'} {name} on {node}: {done['bytes'] >> 20} MiB"
         }
     if database != "*":
         with _if_interrupted(_OLD_OR_NEW):
-            done = pair.watch("dbbackup.restore_database", directory, database, **source, **how, **consent)
+            done = pair.watch(database_restores.restore_database, node)(
+                directory, database, **source, **how, allow_damaged=allow_damaged
+            )
         named = ", ".join(single.names(database, ()))
         result = f"{verb} database {named} from {_source(done)} on {node}{_replayed(done, until)}"
         return _answer(result, done, _saved(done))
@@ -178,7 +184,7 @@ def restore(
     }
     if undo and name:
         with _if_interrupted(_OLD_OR_NEW):
-            done = pair.do("dbbackup.undo", directory, dump=name, **how, **consent)
+            done = pair.do(restores.undo, node)(directory, dump=name, **how, allow_damaged=allow_damaged)
         return _answer(f"{verb} the databases of {done['name']} on {node}", done, _saved(done))
     # The data gets the pillar's passwords, of which the pillar's fingerprint says nothing.
     if pair.refresh_pillar(node):
@@ -187,25 +193,25 @@ def restore(
         )
     if undo:
         with _if_interrupted(_INTACT):
-            done = pair.do("dbbackup.undo", directory, **how, **consent)
+            done = pair.do(restores.undo, node)(directory, **how, allow_damaged=allow_damaged)
         return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
     with _if_interrupted(_INTACT):
-        done = pair.watch(
-            "dbbackup.restore", directory, user=server["user"]["name"], **source, **how, **consent
+        done = pair.watch(restores.restore, node)(
+            directory, user=server["user"]["name"], **source, **how, allow_damaged=allow_damaged
         )
     answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, until)}", done, _kept(node, done))
     if test:
         return answer
     # Of an older series' backup. Should it fail, `hadb.status` names it with the command.
     with contextlib.suppress(HadbError):
-        pair.do("dbinstance.upgrade", server["socket"], through=node)
+        pair.do(server_online.upgrade, node)(server["socket"])
     return {
         **answer,
         "next": "`salt-run hadb.deploy` creates the databases that were added to the pillar since",
     }
 
 
-@_told
+@_command
 def copy(
     name: str = "",
     until: str | None = None,
@@ -242,15 +248,16 @@ def copy(
         had = [
             one
             for one in nodes
-            if pair.do("dbbackup.copy", directory, remove=True, test=test, through=one)["removed"]
+            if pair.do(backup_copies.copy, one)(directory, remove=True, test=test)["removed"]
         ]
         verb = "Would remove" if test else "Removed"
         return {
             "result": f"{verb} the copy on {' and '.join(had)}" if had else f"No copy on {' or '.join(nodes)}"
         }
     node = pair.known(node or pair.with_volume or pair.members[0])
-    how = {"datadir": server["datadir"], "config": server["config_file"], "test": test, "through": node}
-    done = pair.watch("dbbackup.copy", directory, name=name, **goal, **how)
+    done = pair.watch(backup_copies.copy, node)(
+        directory, name=name, **goal, datadir=server["datadir"], config=server["config_file"], test=test
+    )
     result = f"{'Would copy' if test else 'Copied'} {_source(done)} to {node}:{done['place']}{_replayed(done, until)}"
     use = {
         "use": f"`{done['client']}` as root on {node}; it is read-only",
@@ -259,7 +266,7 @@ def copy(
     return _answer(result, done, None) | ({} if test else use)
 
 
-@_told
+@_command
 def offsite(
     fetch: bool = False,
     snapshot: str = "",
@@ -304,14 +311,13 @@ def offsite(
         raise Refused("`new_repository` is only for a copy", "leave it out: a fetch reads any repository")
     node = pair.with_volume or pair.members[0]
     if not fetch:
-        anew = {"new_repository": True} if new_repository else {}
-        done = pair.do("dbbackup.offsite", test=test, through=node, **anew)
+        done = pair.do(backup_offsite.offsite, node)(test=test, new_repository=new_repository)
         return {
             **({} if test else {"result": f"Saved snapshot {done['saved']}"}),
             "snapshots": done["snapshots"],
             **({"warnings": done["warnings"]} if done.get("warnings") else {}),
         }
-    done = pair.watch("dbbackup.fetch", snapshot=str(snapshot), test=test, through=node)
+    done = pair.watch(backup_offsite.fetch, node)(snapshot=str(snapshot), test=test)
     result = (
         f"{'Would fetch' if test else 'Fetched'} snapshot {done['snapshot']} to {node}:{_directory(pair)}"
     )
@@ -389,10 +395,10 @@ def _catalogs(pair: Pair, node: str) -> tuple[dict[str, Any], dict[str, Any]]:
     where, peer = (_directory(pair), pair.settings["database"]["datadir"]), pair.other(node)
     # The other one first: on a share that grows it must not seem to have more.
     try:
-        other = pair.do("dbbackup.catalog", *where, through=peer) if peer in pair.members else {}
+        other = pair.do(backups.catalog, peer)(*where) if peer in pair.members else {}
     except HadbError as error:
         other = {"skipped": {peer: str(error)}}
-    return pair.do("dbbackup.catalog", *where, through=node), other
+    return pair.do(backups.catalog, node)(*where), other
 
 
 def _refuse_lesser(pair: Pair, node: str, moment: float) -> None:

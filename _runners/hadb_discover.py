@@ -8,8 +8,9 @@ import salt.utils.yaml
 import hadb_salt
 from hadb_core import files
 from hadb_core.errors import HadbError, Refused
-from hadb_core.orch import remote
+from hadb_core.ops import facts, survey
 from hadb_core.pillar import discovery, living
+from hadb_remote import master_for
 
 __virtualname__ = "hadb"
 
@@ -18,7 +19,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     """
     Write the pillar of a site from what its two nodes have: addresses, cables, shared LUNs, BMCs.
@@ -49,15 +50,14 @@ def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     minions = {name: name for name in (first, second)}
     if len(minions) != 2:
         raise Refused("a cluster has two nodes", f"`salt-run hadb.discover {first} OTHER`")
-    master = hadb_salt.functions(__opts__)
-    lacking = master["hadb_master.prepare"](minions)["findings"]
+    master = master_for(__opts__)
+    lacking = master.prepare(minions).findings
     if lacking:
         raise HadbError("\n".join(lacking))
-    seen, told = (_told_by(master, minions, function) for function in ("hadb.surroundings", "hadb.living"))
-    silent = master["hadb_master.ask"]("hadb.answering", [discovery.free(seen)], nodes={first: first})[
-        "found"
-    ]
-    vip = next((address for address, owner in silent.get(first, {}).items() if owner is None), "")
+    seen = master.ask(survey.surroundings, minions)().of_all()
+    told = master.ask(survey.living, minions)().of_all()
+    owners = master.ask(facts.answering, {first: first})(discovery.free(seen)).found.get(first, {})
+    vip = next((address for address, owner in owners.items() if owner is None), "")
     found = living.pillar(seen, told)
     text = living.commented(_yaml(found)) if found else discovery.pillar(seen, vip)
     if test or not to:
@@ -68,11 +68,3 @@ def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
 
 def _yaml(found: dict[str, Any]) -> str:
     return str(salt.utils.yaml.safe_dump(found, default_flow_style=False, sort_keys=False, width=120))
-
-
-def _told_by(master: Any, minions: dict[str, str], function: str) -> dict[str, Any]:
-    """Return what both minions answer. Raises HadbError when one does not."""
-    answered = master["hadb_master.ask"](function, nodes=minions)
-    if answered["failed"]:
-        raise HadbError(remote.told(answered["failed"]))
-    return {name: answered["found"][name] for name in minions}

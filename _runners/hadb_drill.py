@@ -7,8 +7,9 @@ from typing import Any
 
 import hadb_interrupts
 import hadb_salt
-from hadb_core import resources
+from hadb_core import resources, waiting
 from hadb_core.errors import HadbError
+from hadb_core.ops import corosync, facts, moves, readiness, sbd
 from hadb_core.orch import rehearsal
 from hadb_pair import BOOTED, Pair, Silent, StillRunning, ended, say
 
@@ -22,7 +23,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def drill(
     yes: bool = False, cluster: str | None = None, test: bool = False, force: bool = False
 ) -> dict[str, Any]:
@@ -74,7 +75,7 @@ def drill(
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return proofs
-    measured = {node: pair.do("hadb.facts", ["fenced"], through=node) for node in (first, second)}
+    measured = {node: pair.do(facts.facts, node)(["fenced"]) for node in (first, second)}
     warnings += rehearsal.too_slow(measured, pair.settings["fencing"]["delay"])
     return {
         **({"warnings": warnings} if warnings else {}),
@@ -96,8 +97,8 @@ def _lost(pair: Pair, node: str) -> str:
     survivor = pair.other(node)
 
     def fail() -> None:
-        pair.do("pacemaker.fence", node, confirm=node, by="hadb.drill", through=survivor)
-        pair.do("pacemaker.settled", _SERVED, [resources.SERVER], through=survivor)
+        pair.do(moves.fence, survivor)(node, confirm=node, by="hadb.drill")
+        pair.do(moves.settled, survivor)(_SERVED, [resources.SERVER])
 
     hadb_interrupts.leaves(_unfinished(pair))
     say(f"{survivor} fences {node} ...")
@@ -119,26 +120,27 @@ def _lost(pair: Pair, node: str) -> str:
 def _reset_by_watchdog(pair: Pair, node: str) -> str:
     """Prove both halves of SBD on the passive node: it reads its mailbox, and its watchdog fires within ``msgwait``."""
     survivor = pair.other(node)
-    if pair.do("pacemaker.takeover", through=survivor)["active"] != survivor:
+    if pair.do(readiness.takeover, survivor)()["active"] != survivor:
         raise HadbError(
             f"the database is not on {survivor}, so the watchdog of {node} was not tried: `salt-run hadb.status`"
         )
-    msgwait = pair.do("sbd.ping", node, through=survivor)
+    msgwait = pair.do(sbd.ping, survivor)(node)
     say(f"{node} reads its SBD mailbox. Suspending its sbd, so that the watchdog resets it ...")
     hadb_interrupts.leaves(
         f"if sbd.stall has run and {node} is not reset within {msgwait} s, its watchdog does not work: "
         f"`stonith_admin --reboot {node}` on {survivor}. Else {_unfinished(pair)}"
     )
-    pair.do("sbd.stall", confirm=node, through=node)
+    pair.do(sbd.stall, node)(confirm=node)
     began = time.monotonic()
-    while node in pair.do("corosync.membership", through=survivor)["members"]:
-        if time.monotonic() - began > msgwait:
-            pair.do("pacemaker.fence", node, confirm=node, by="hadb.drill", through=survivor)
-            raise HadbError(
-                f"the watchdog of {node} has not reset it within {msgwait} s, so SBD cannot be trusted; it was fenced instead. "
-                "What to do: name a watchdog that works under hadb:fencing:sbd:watchdog, or take SBD off (docs/howto/sbd.md)"
-            )
-        time.sleep(1)
+    for _ in waiting.polls(msgwait, 1):
+        if node not in pair.do(corosync.membership, survivor)()["members"]:
+            break
+    else:
+        pair.do(moves.fence, survivor)(node, confirm=node, by="hadb.drill")
+        raise HadbError(
+            f"the watchdog of {node} has not reset it within {msgwait} s, so SBD cannot be trusted; it was fenced instead. "
+            "What to do: name a watchdog that works under hadb:fencing:sbd:watchdog, or take SBD off (docs/howto/sbd.md)"
+        )
     seconds = time.monotonic() - began
     hadb_interrupts.leaves(_unfinished(pair))
     pair.wait_able(node, BOOTED)

@@ -9,11 +9,13 @@ from typing import Any
 import hadb_salt
 from hadb_core import files
 from hadb_core.errors import HadbError
+from hadb_core.ops import history as history_ops
 from hadb_core.orch import remote, tables
 from hadb_core.past import incidents
 from hadb_core.past import picture as drawn
 from hadb_core.past.incidents import Incident
 from hadb_core.past.signs import BEGINS, Said
+from hadb_remote import master_for
 
 __virtualname__ = "hadb"
 
@@ -22,7 +24,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
     """
     Return every outage and every fencing with its cause, oldest first.
@@ -51,7 +53,7 @@ def history(cluster: str | None = None, days: float = 30) -> dict[str, Any]:
     )
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: str = "") -> dict[str, Any]:
     """
     Explain the last event, with both nodes' journal lines on one clock.
@@ -93,14 +95,12 @@ def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: s
 
 def _incidents(cluster: str | None, days: float) -> tuple[list[Incident], dict[str, Any]]:
     """Return what happened, and which node could not be asked."""
-    answered = hadb_salt.functions(__opts__, cluster)["hadb_master.ask"]("hadb.said", [days])
-    if not answered["found"]:
-        raise HadbError(remote.told(answered["failed"]))
+    answered = master_for(__opts__, cluster).ask(history_ops.said)(days)
+    if not answered.found:
+        raise HadbError(remote.describe_failures(answered.failed))
     lines = [
-        Said(at, node, speaker, text)
-        for node, told in answered["found"].items()
-        for at, speaker, text in told
+        Said(at, node, speaker, text) for node, told in answered.found.items() for at, speaker, text in told
     ]
-    silent = {node: reason["error"] for node, reason in answered["failed"].items()}
+    silent = {node: reason["error"] for node, reason in answered.failed.items()}
     lines += [Said(math.inf, node, *BEGINS) for node in silent]
     return incidents.incidents(lines), {"not read": silent} if silent else {}

@@ -6,6 +6,8 @@ import hadb_interrupts
 import hadb_salt
 import hadb_upgrade
 from hadb_core.errors import HadbError, Refused
+from hadb_core.ops import moves as moves_ops
+from hadb_core.ops import server, server_online
 from hadb_pair import Pair
 
 __virtualname__ = "hadb"
@@ -17,10 +19,10 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-_told = hadb_salt.told(lambda: __context__)
+_command = hadb_salt.runner_command(lambda: __context__)
 
 
-@_told
+@_command
 def switchover(
     to: str | None = None,
     force: bool = False,
@@ -56,7 +58,7 @@ def switchover(
         salt-run hadb.switchover
     """
     # With a new series, a backup lies between the checks and the move.
-    pair = Pair(__opts__, cluster, to, moves=not (force or major))
+    pair = Pair(__opts__, cluster, to, moves=not (force or major), is_emergency=force)
     to = pair.known(to or pair.passive)
     if to == pair.active:
         return {"result": f"{to} has the database already"}
@@ -78,7 +80,7 @@ def switchover(
     return moved if "retcode" in moved else {**moved, "result": f"{to} has the database"}
 
 
-@_told
+@_command
 def maintain(
     node: str | None = None,
     done: bool = False,
@@ -148,12 +150,12 @@ def maintain(
     moved = _move(pair, other, "hadb.maintain", again, force) if moves else {}
     if "retcode" in moved:
         return moved
-    pair.do("pacemaker.standby", node)
+    pair.do(moves_ops.standby)(node)
     back = f"`salt-run hadb.maintain {node} done=True`"
     return {**moved, "result": f"{node} is in standby: patch it, reboot it, then {back}"}
 
 
-@_told
+@_command
 def pending(
     cluster: str | None = None, apply: bool = False, test: bool = False, force: bool = False
 ) -> dict[str, Any]:
@@ -184,9 +186,9 @@ def pending(
     pair = Pair(__opts__, cluster)
     pair.require_database()
     if test or not apply:
-        return {"waiting": _settings(pair, "dbinstance.pending")}
+        return {"waiting": pair.do(server.pending, pair.active)(*_server(pair))}
     hadb_interrupts.leaves(f"{pair.command('pending', apply=True)} applies the settings that are left")
-    settled = _settings(pair, "dbinstance.settle")
+    settled = pair.do(server_online.settle, pair.active)(*_server(pair))
     if adjusted := settled.get("adjusted"):
         raise Refused(
             "; ".join(
@@ -203,7 +205,7 @@ def pending(
     pair.refuse_unable(to)
     pair.refuse_newer_server(to, "`salt-run hadb.switchover major=True` applies the settings too")
     moved = pair.move(to, "hadb.pending", force)
-    left = _settings(pair, "dbinstance.pending")
+    left = pair.do(server.pending, pair.active)(*_server(pair))
     if left:
         raise HadbError(
             f"{to} has started the server, but these settings are still pending: {', '.join(left)}: see its error log"
@@ -248,7 +250,7 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool, force: bool)
         return {
             "result": "nothing was changed",
             "waiting": waiting,
-            **({"needs major=True": series, **warned} if series else {}),
+            **({"needs major=True": str(series), **warned} if series else {}),
         }
     if not due:
         return {"result": "nothing was changed", "waiting": waiting, **hadb_upgrade.finish(pair)}
@@ -280,7 +282,7 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool, force: bool)
         if waiting[node]:
             hadb_upgrade.mark(pair, node, under_way=True)
             done |= pair.move(pair.other(node), "hadb.maintain", force) if node == pair.active else {}
-            pair.do("pacemaker.standby", node)
+            pair.do(moves_ops.standby)(node)
             hadb_upgrade.carry_out(pair, node)
         back = _take_back(pair, node, test=False)
         if "retcode" in back:
@@ -293,7 +295,7 @@ def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
     hadb_upgrade.refuse_unfinished(pair, node)
     if test:
         return {"result": f"{node} would be brought online"}
-    pair.do("pacemaker.online", node)
+    pair.do(moves_ops.online)(node)
     able = pair.wait_able(node)
     hadb_upgrade.mark(pair, node, under_way=False)
     proofs = __salt__["hadb.verify"](pair.name)
@@ -302,10 +304,7 @@ def _take_back(pair: Pair, node: str, test: bool) -> dict[str, Any]:
     return {"result": f"{node} is online, all checks pass, and {able} can take over"}
 
 
-def _settings(pair: Pair, function: str) -> dict[str, Any]:
-    """Call a function about the server's settings on the node that has the database."""
+def _server(pair: Pair) -> tuple[str, str, str]:
+    """Return what the operations on the server's settings need to know."""
     database = pair.settings["database"]
-    told: dict[str, Any] = pair.do(
-        function, database["config_file"], database["socket"], database["flavour"], through=pair.active
-    )
-    return told
+    return database["config_file"], database["socket"], database["flavour"]

@@ -10,8 +10,9 @@ from typing import Any
 import hadb_clusters
 import hadb_salt
 from hadb_core.errors import HadbError, Refused
+from hadb_core.ops import support_data
 from hadb_core.orch import remote
-from hadb_core.pillar import document as documents
+from hadb_remote import Master, master_for
 
 __virtualname__ = "hadb"
 
@@ -20,7 +21,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[str, Any]:
     """
     Collect both nodes' state and logs in one archive for a support case, without the pillar's secrets.
@@ -49,12 +50,12 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
     if path.exists():
         raise Refused(f"{path} is there already", "name another one")
     hadb_salt.refuse_unwritable(path, f"salt-run hadb.report /var/tmp/{Path(name).name}")
-    master = hadb_salt.functions(__opts__, cluster)
-    answered = master["hadb_master.ask"]("hadb.collect", [int(hours)])
-    if not answered["found"]:
-        raise HadbError(remote.told(answered["failed"]))
-    silent = {node: why["error"] for node, why in answered["failed"].items()}
-    fetched = {node: _fetched(master, node, made["bytes"]) for node, made in answered["found"].items()}
+    master = master_for(__opts__, cluster)
+    answered = master.ask(support_data.collect)(int(hours))
+    if not answered.found:
+        raise HadbError(remote.describe_failures(answered.failed))
+    silent = {node: why["error"] for node, why in answered.failed.items()}
+    fetched = {node: _fetched(master, node, made["bytes"]) for node, made in answered.found.items()}
     count, top = 0, path.name.removesuffix(".tar.gz")
     with path.open("xb") as file:
         path.chmod(0o600)
@@ -64,16 +65,16 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
     return {"archive": str(path), "files": count, **({"not in it": silent} if silent else {})}
 
 
-def _fetched(master: Any, node: str, size: int) -> bytes:
+def _fetched(master: Master, node: str, size: int) -> bytes:
     """Return a node's archive, part by part."""
-    minion = {node: documents.minion_ids(master["hadb.document"]())[node]}
+    minion = {node: master.nodes()[node]}
     data = b""
     while len(data) < size:
-        answered = master["hadb_master.ask"]("hadb.collected", [len(data)], nodes=minion)
-        part = base64.b64decode(answered["found"].get(node, ""))
+        answered = master.ask(support_data.collected, minion)(len(data))
+        part = base64.b64decode(answered.found.get(node, ""))
         if not part:
             raise HadbError(
-                remote.told(answered["failed"]) or f"{node} sent only {len(data)} of {size} bytes"
+                remote.describe_failures(answered.failed) or f"{node} sent only {len(data)} of {size} bytes"
             )
         data += part
     return data

@@ -8,6 +8,8 @@ import hadb_interrupts
 import hadb_salt
 from hadb_core.errors import Refused
 from hadb_core.fencing import bmc_keys, ipmi_passwords
+from hadb_core.ops import bmc as bmc_ops
+from hadb_core.ops import bmc_passwords, bmc_trust, corosync, corosync_files
 from hadb_pair import Pair, say
 
 __virtualname__ = "hadb"
@@ -17,7 +19,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-@hadb_salt.told(lambda: __context__)
+@hadb_salt.runner_command(lambda: __context__)
 def rotate(
     cluster: str | None = None,
     apply: bool = False,
@@ -87,7 +89,7 @@ def _accept(pair: Pair, name: str, fingerprint: str | None, test: bool) -> dict[
     node = pair.known(name)
     fencer, is_dry = pair.other(node), test or not fingerprint
     pair.refresh_pillar(fencer)
-    keys = pair.do("ipmitool.accept_key", node, fingerprint, test=is_dry, through=fencer)
+    keys = pair.do(bmc_trust.accept_key, fencer)(node, fingerprint, test=is_dry)
     if keys["old"] == keys["new"]:
         return {**keys, "result": f"{fencer} knows this key already"}
     if is_dry:
@@ -105,7 +107,7 @@ def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
         raise Refused(
             f"{absent[0]} is not in the cluster and would not receive the key", "`salt-run hadb.status`"
         )
-    waiting = {node: pair.do("corosync.pending", through=node) for node in nodes}
+    waiting = {node: pair.do(corosync.pending, node)() for node in nodes}
     if (
         any(one["changes"] for one in waiting.values())
         or len({one["version"] for one in waiting.values()}) > 1
@@ -119,12 +121,12 @@ def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
     hadb_interrupts.leaves(
         f"the nodes may have different keys, so restart neither before {pair.command('rotate', key=True)} has finished it"
     )
-    recipients = {node: pair.do("corosync.minion_public_key", through=node) for node in nodes}
-    sealed = pair.do("corosync.authkey_new", recipients, through=nodes[0])
+    recipients = {node: pair.do(corosync_files.minion_public_key, node)() for node in nodes}
+    sealed = pair.do(corosync_files.authkey_new, nodes[0])(recipients)
     say(f"{' and '.join(nodes)} get a new key ...")
     for node in nodes:
-        pair.do("corosync.authkey_import", sealed[node], replace=True, through=node)
-    pair.do("corosync.reload", through=nodes[0])
+        pair.do(corosync_files.authkey_import, node)(sealed[node], replace=True)
+    pair.do(corosync.reload, nodes[0])()
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     return proofs if "retcode" in proofs else {"result": "Corosync has a new key, and all checks pass"}
 
@@ -132,11 +134,11 @@ def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
 def _bmc(pair: Pair, node: str, address: str, apply: bool) -> str:
     """Return how far a BMC is, after it was given its new password if that is wanted."""
     fencer, path = pair.other(node), f"hadb:nodes:{node}:bmc"
-    pair.do("saltutil.refresh_pillar", wait=True, through=fencer)
-    known = pair.do("ipmitool.passwords", {address: f"{path}:password"}, through=fencer)[address]
+    pair.salt(fencer, "saltutil.refresh_pillar", wait=True)
+    known = pair.do(bmc_passwords.passwords, fencer)({address: f"{path}:password"})[address]
     if known not in (ipmi_passwords.NEXT, ipmi_passwords.NEXT_EXPOSED):
         if not apply:
             return "has the old password: `salt-run hadb.rotate apply=True`"
         say(f"{fencer} gives the BMC of {node} its new password ...")
-        pair.do("ipmitool.change_password", address, through=fencer)
+        pair.do(bmc_ops.change_password, fencer)(address)
     return f"has the new password: make it `{path}:password`, take `new_password` out, then `salt 'db*' state.apply hadb`"

@@ -4,20 +4,20 @@
 orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 """
 
-import time
 
-from hadb_core import VERSION
+from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
+from hadb_core.ops import cib_adoption, survey, system
 from hadb_core.ops import node as node_ops
-from hadb_core.ops import system
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
 from hadb_core.outcome import carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
+from hadb_remote import master_of
 
 __virtualname__ = "hadb"
 
@@ -125,7 +125,7 @@ def packages_whole(name):
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "hadb_write", steps),
+        apply=lambda steps: carry_out(host(globals()), system, steps),
         test=__opts__["test"],
         done="No installation was left half-done",
     )
@@ -148,22 +148,20 @@ def modules_synced(name, nodes):
             - nodes: {db1: db1.example.org, db2: db2.example.org}
     """
     try:
-        done = __salt__["hadb_master.prepare"](nodes)
+        done = master_of(globals()).prepare(nodes)
     except HadbError as error:
         return _ret(name, False, str(error))
-    if done["findings"]:
-        return _ret(name, False, "\n".join(done["findings"]), done["changes"])
-    return _ret(name, True, f"Both nodes have hadb {VERSION}", done["changes"])
+    if done.findings:
+        return _ret(name, False, "\n".join(done.findings), done.changes)
+    return _ret(name, True, f"Both nodes have hadb {VERSION}", done.changes)
 
 
-def work_found(name, nodes, sls=(), queue=1):
+def work_found(name, nodes):
     """
     Look with one question whether there is anything to do, and return that as a change: for the steps' ``onchanges``.
 
     nodes
         ``{node: minion id}``.
-    sls, queue
-        Have no effect.
 
     Both minions need hadb's modules as the master has them, every check has to pass, and no state may have anything to change.
 
@@ -173,32 +171,24 @@ def work_found(name, nodes, sls=(), queue=1):
           hadb.work_found:
             - nodes: {db1: db1.example.org, db2: db2.example.org}
     """
+    master = master_of(globals())
     try:
-        document = host(globals()).document()
-        # A node of release 1.3.0, as at the start of an upgrade, needs all three.
-        questions = [list(due.TOPICS), list(due.QUESTIONS), list(due.SLS)]
-        how = {"code": __salt__["hadb_master.code"](), **__salt__["hadb.this_run"]()}
+        document = master.document()
         if __opts__.get("pillar_cache"):
             # The nodes' dry run would go by the cache, and the pillar's fingerprint leaves passwords out.
-            __salt__["hadb_master.ask"]("saltutil.refresh_pillar", kwarg={"wait": True}, nodes=nodes)
-        answered = __salt__["hadb_master.ask"]("hadb.look", questions, how, nodes=nodes)
+            master.refresh_pillar(nodes)
+        answered = master.look(nodes)
     except HadbError as error:
         return _ret(name, False, str(error))
-    found = answered["found"]
-    silent = {node: why for node, why in answered["failed"].items() if why["silent"] or remote.is_busy(why)}
+    found = answered.found
+    silent = {node: why for node, why in answered.failed.items() if why["silent"] or remote.is_busy(why)}
     if silent:
         # The next step would wait for it as long again.
-        return _ret(name, False, remote.told(silent) + (_MEANWHILE if found else ""))
-    why = (
-        remote.told(answered["failed"])
-        or due.older({node: one["hadb.version"] for node, one in found.items()})
-        or due.lacking(document, {node: one["hadb.facts"] for node, one in found.items()})
-        or due.predicted({node: one.get("states") for node, one in found.items()})
-    )
+        return _ret(name, False, remote.describe_failures(silent) + (_MEANWHILE if found else ""))
+    why = remote.describe_failures(answered.failed) or due.why(document, found)
     if not why:
         # The few steps that remain ask for the same.
-        asked = ("hadb.facts", *due.QUESTIONS)
-        __context__["hadb_told"] = {one: {node: told[one] for node, told in found.items()} for one in asked}
+        master.remember(found)
         return _ret(name, True, "Nothing to do, and all checks pass") | step.warnings(one["states"] for one in found.values())
     return _ret(name, True, f"Not yet done: {why}", {progress.DUE: why})
 
@@ -216,8 +206,9 @@ def preflight_passed(name, topics):
           hadb.preflight_passed:
             - topics: [system, luns]
     """
+    master = master_of(globals())
     try:
-        found = preflight.check(host(globals()).document(), __salt__["hadb_master.facts"](topics))
+        found = preflight.check(master.document(), master.facts(topics))
     except HadbError as error:
         return _ret(name, False, str(error))
     if found:
@@ -238,16 +229,16 @@ def adoptable(name, nodes):
           hadb.adoptable:
             - nodes: {db1: db1, db2: db2}
     """
-    ask = __salt__["hadb_master.ask"]
+    master = master_of(globals())
     try:
-        answered = ask("pacemaker.adoption", [host(globals()).document()], nodes=nodes)
-        found = answered["found"].values()
+        answered = master.ask(cib_adoption.adoption, nodes)(master.document())
+        found = answered.found.values()
         if any(one["under_way"] for one in found) or not any(one["goes"] for one in found):
-            return _ret(name, not answered["failed"], remote.told(answered["failed"]) or "The adoption has begun")
-        answered = ask("hadb.adoption", nodes=nodes)
+            return _ret(name, not answered.failed, remote.describe_failures(answered.failed) or "The adoption has begun")
+        answered = master.ask(survey.adoption, nodes)()
     except HadbError as error:
         return _ret(name, False, str(error))
-    refusals = [remote.told(answered["failed"])] if answered["failed"] else items.joined(answered["found"])[items.REFUSED]
+    refusals = [remote.describe_failures(answered.failed)] if answered.failed else items.joined(answered.found)[items.REFUSED]
     return _ret(name, not refusals, "\n".join([*refusals, _UNTOUCHED]) if refusals else "Nothing would be lost")
 
 
@@ -269,14 +260,13 @@ def proven(name, proof, within=0):
             - proof: cluster
             - within: 180
     """
+    master = master_of(globals())
     try:
-        document = host(globals()).document()
-        deadline = time.monotonic() + (0 if __opts__["test"] else within)
-        while True:
-            found = proofs.prove(proof, document, __salt__["hadb_master.facts"](proofs.TOPICS[proof]))
-            if not found or time.monotonic() > deadline:
+        document = master.document()
+        for _ in waiting.polls(0 if __opts__["test"] else within, _PAUSE):
+            found = proofs.prove(proof, document, master.facts(proofs.TOPICS[proof]))
+            if not found:
                 break
-            time.sleep(_PAUSE)
     except HadbError as error:
         return _ret(name, False, str(error))
     if not found:

@@ -5,7 +5,7 @@ from typing import Any
 from hadb_core.errors import HadbError
 from hadb_core.orch import step
 from hadb_core.pillar import document as documents
-from hadb_minion import host
+from hadb_remote import master_of
 
 __virtualname__ = "hadb"
 
@@ -35,10 +35,12 @@ def applied(name: str, minions: list[str], sls: str) -> dict[str, Any]:
     """
     test = bool(__opts__["test"])
     try:
-        names = {minion: node for node, minion in documents.minion_ids(host(globals()).document()).items()}
+        master = master_of(globals())
+        names = {minion: node for node, minion in documents.minion_ids(master.document()).items()}
         nodes = {names.get(minion, minion): minion for minion in minions}
-        how = {"test": test, "queue": False, **__salt__["hadb.this_run"]()}
-        answered = __salt__["hadb_master.ask"]("state.sls", [sls], how, nodes=nodes)
+        answered = master.send(
+            "state.sls", [sls], {"test": test, "queue": False, **master.run_options()}, nodes
+        )
     except HadbError as error:
         return {"name": name, "result": False, "changes": {}, "comment": str(error)}
     return {"name": name, **step.outcome(nodes, answered, test)}

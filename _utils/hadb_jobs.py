@@ -80,8 +80,16 @@ class Jobs:
                 answers.found[node] = json.loads(json.dumps(read.found[minion]))
                 continue
             why = remote.explained(node, minion, read.failed[minion], accepted)
-            answers.failed[node] = {"error": why["error"], "remedy": why["remedy"], "silent": minion in silent}
-            if minion not in silent and returned[minion]["ret"] and remote.are_states(returned[minion]["ret"]):
+            answers.failed[node] = {
+                "error": why["error"],
+                "remedy": why["remedy"],
+                "silent": minion in silent,
+            }
+            if (
+                minion not in silent
+                and returned[minion]["ret"]
+                and remote.are_states(returned[minion]["ret"])
+            ):
                 answers.failed[node]["states"] = returned[minion]["ret"]
         return answers
 
@@ -118,7 +126,9 @@ class Jobs:
         """Return what has become of a job without a result, for those of the minions that answer again."""
         running = self._running(minions, function) if minions else {}
         return {
-            minion: remote.GOES_ON if any(job.get("arg", [])[: len(arg)] == arg for job in jobs) else remote.ENDED
+            minion: remote.GOES_ON
+            if any(job.get("arg", [])[: len(arg)] == arg for job in jobs)
+            else remote.ENDED
             for minion, jobs in running.items()
         }
 

@@ -19,7 +19,10 @@ _STEADY = (
 
 
 def look(
-    dunders: Mapping[str, Any], code: dict[str, str] | None, pillar: dict[str, Any] | None, saltenv: str | None
+    dunders: Mapping[str, Any],
+    code: dict[str, str] | None,
+    pillar: dict[str, Any] | None,
+    saltenv: str | None,
 ) -> due.Look | list[str]:
     """Return what ``hadb.look`` describes. ``dunders`` is ``globals()`` of the execution module."""
     version = hadb_handshake.version(dunders, code)

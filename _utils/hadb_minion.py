@@ -139,7 +139,7 @@ class Minion:
         return self.context[CLUSTER, name]
 
     def _given_pillar(self) -> dict[str, Any]:
-        """Return what an orchestration's ``pillar=`` says of hadb. Salt has merged it, and does not tell what it was."""
+        """Return what an orchestration's ``pillar=`` says of hadb. Salt has merged it, and keeps no copy."""
         if not self.is_master or "hadb" not in self._pillar or self.opts.get(OF_A_RUNNER):
             return {}
         if _GIVEN not in self.context:

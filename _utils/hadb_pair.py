@@ -5,22 +5,28 @@ import functools
 import shlex
 import socket
 import sys
-import time
 from collections.abc import Callable, Collection, Mapping
-from typing import Any
+from typing import Any, ParamSpec, TypeVar
 
-import hadb_salt
 import hadb_watch
-from hadb_core import notices, resources
+from hadb_core import notices, resources, waiting
 from hadb_core.backup.store import holder
 from hadb_core.checks import table
 from hadb_core.corosync import quorum
 from hadb_core.effects import turn
 from hadb_core.effects.outage import Outage
 from hadb_core.errors import HadbError, Refused
-from hadb_core.findings import MINION, SILENT, is_error
+from hadb_core.findings import MINION, SILENT, absent, has_other_code, is_error
+from hadb_core.host import RemoteOperation
+from hadb_core.ops import backup_jobs, qdevice, readiness, server_online
+from hadb_core.ops import facts as facts_ops
+from hadb_core.ops import moves as moves_ops
 from hadb_core.orch import remote
 from hadb_core.pillar import document as documents
+from hadb_remote import master_for
+
+_Arguments = ParamSpec("_Arguments")
+_Result = TypeVar("_Result")
 
 # Seconds until a node that was emptied has joined again and could take over.
 BACK = 300
@@ -64,6 +70,8 @@ class Pair:
         The database is about to move, so the first job also makes the checks for that, on both nodes at once.
     asks
         False where Pacemaker need not run. Then only the pillar is known, and :meth:`do` needs its ``through``.
+    is_emergency
+        Go on without a node whose minion runs other code of hadb, as if that minion were down.
     """
 
     def __init__(
@@ -74,29 +82,38 @@ class Pair:
         alone: bool = True,
         moves: bool = False,
         asks: bool = True,
+        is_emergency: bool = False,
     ) -> None:
         self._opts = opts
         self._open(cluster)
         if node and not cluster and node not in {*self._minions, *self._minions.values()}:
             self._open(node)
         if not self._minions:
-            raise HadbError("\n".join(self._master["hadb.faults"]()))
+            raise HadbError("\n".join(self._master.faults()))
         if alone:
             turn.take(turn.path(self._opts["cachedir"], self._minions.values()), within=0)
         if not asks:
             return
-        self._facts = {node: known for node, known in self._asked(moves).items() if self._is_member(known)}
+        answers = self._asked(moves)
+        self._facts = {node: known for node, known in answers.items() if self._is_member(known)}
+        other_code = absent([node for node, known in answers.items() if has_other_code(known)], answers)
+        if other_code and not (is_emergency and self._facts):
+            raise Refused(
+                f"nothing was changed: {'; '.join(f'{one.node}: {one.found}' for one in other_code)}",
+                f"{'; '.join(dict.fromkeys(one.remedy for one in other_code))}. "
+                "In an emergency, `salt-call --local pacemaker.move NODE` on a node moves the database",
+            )
         if not self._facts:
             raise HadbError("no node reports the cluster's status: `salt-run hadb.status` says why")
         self._seen = max(self._facts.values(), key=lambda known: "takeover" in known)
         if "takeover" not in self._seen:
-            self._seen["takeover"] = self.do("pacemaker.takeover")
+            self._seen["takeover"] = self.do(readiness.takeover)()
         self.active: str = self._seen["takeover"]["active"]
         self.passive = self.other(self.active) if self.active else ""
 
     def _open(self, cluster: str | None) -> None:
-        self.name, self._master = cluster, hadb_salt.functions(self._opts, cluster)
-        self.settings = self._master["hadb.document"]()
+        self.name, self._master = cluster, master_for(self._opts, cluster)
+        self.settings = self._master.document()
         self._minions = documents.minion_ids(self.settings) if self.settings.get("nodes") else {}
 
     def _asked(self, moves: bool) -> dict[str, Any]:
@@ -114,7 +131,7 @@ class Pair:
         return facts
 
     def _facts_of(self, topics: list[str], quick: bool) -> dict[str, Any]:
-        facts = self._master["hadb_master.facts"](topics, quick=quick)
+        facts = self._master.facts(topics, quick=quick)
         # What is missing there is asked for when it is needed.
         return {node: {**known, **known.get("switchover", {})} for node, known in facts.items()}
 
@@ -161,9 +178,9 @@ class Pair:
 
     def refresh_pillar(self, node: str) -> list[str]:
         """Give a node the master's pillar, unless that has faults; return those."""
-        faults: list[str] = self._master["hadb.faults"]()
+        faults = self._master.faults()
         if not faults:
-            self.do("saltutil.refresh_pillar", wait=True, through=node)
+            self.salt(node, "saltutil.refresh_pillar", wait=True)
         return faults
 
     def require_database(self) -> None:
@@ -190,7 +207,7 @@ class Pair:
         if device:
             where = (self.settings["cluster_name"], device["address"], device.get("port", quorum.PORT))
             for node in self.members:
-                if not self.do("qdevice.status", *where, through=node)["connected"]:
+                if not self.do(qdevice.status, node)(*where)["connected"]:
                     raise Refused(
                         f"{node} is not connected to the quorum device {device['address']}, "
                         "so the loss of a node would stop the database",
@@ -225,7 +242,7 @@ class Pair:
         if node in self._facts and "unfit" not in self._facts[node]:
             self._facts[node] = {
                 **self._facts[node],
-                "unfit": self.do("hadb.facts", ["unfit"], through=node).get("unfit", []),
+                "unfit": self.do(facts_ops.facts, node)(["unfit"])["unfit"],
             }
         told = self._facts.get(node, {}).get("unfit", [])
         return [] if is_error(told) else list(told)
@@ -249,7 +266,7 @@ class Pair:
 
         A move needs no such question before it: ``pacemaker.move`` asks by itself, at the moment that counts.
         """
-        work = self.active in self._facts and self.do("dbbackup.running", through=self.active)
+        work = self.active in self._facts and self.do(backup_jobs.running, self.active)()
         if work and not force:
             raise holder.Work(**work).refusal()
         return str(work["found"]) if work else ""
@@ -257,7 +274,7 @@ class Pair:
     def drain(self, test: bool = False) -> None:
         """Prepare the server for its stop. Raises HadbError while a long transaction runs."""
         if self.active in self._facts and not self._facts[self.active].pop("is_drained", False):
-            self.do("dbinstance.drain", self.settings["database"]["socket"], test=test, through=self.active)
+            self.do(server_online.drain, self.active)(self.settings["database"]["socket"], test=test)
 
     def move(self, to: str, by: str, force: bool = False) -> dict[str, Any]:
         """Move the database and return ``{"outage": "7.4 s"}``. Raises HadbError when it is not there afterwards.
@@ -291,13 +308,13 @@ class Pair:
                 say(
                     f"Warning: {self.other(to)} does not answer, so a transaction or a backup there may be cut off"
                 )
-            return dict(self.do("pacemaker.move", to, force=force, by=by, through=through))
+            return dict(self.do(moves_ops.move, through)(to, force=force, by=by))
         except StillRunning:
             raise
         except Silent:
             # It may have died itself before that; the preference ends after minutes in any case.
             with contextlib.suppress(HadbError):
-                self.do("pacemaker.clear", resources.GROUP, to, through=self.other(through))
+                self.do(moves_ops.clear, self.other(through))(resources.GROUP, to)
             raise
 
     def outage(self, act: Callable[[], object]) -> str:
@@ -318,42 +335,52 @@ class Pair:
             Seconds; default: :data:`BACK`.
         """
         say(f"Waiting until {node} could take over ...")
-        deadline = time.monotonic() + (within or BACK)
-        ask = functools.partial(self.do, "pacemaker.takeover", through=self.other(node))
-        foreseen = ask()
-        while not foreseen["ready"] and time.monotonic() < deadline:
-            time.sleep(PAUSE)
-            foreseen = ask()
+        patience = within or BACK
+        for waited in waiting.polls(patience, PAUSE):  # noqa: B007
+            foreseen = self.do(readiness.takeover, self.other(node))()
+            if foreseen["ready"]:
+                break
         if not foreseen["ready"]:
             reasons = "; ".join(f"{one['found']}: {one['remedy']}" for one in foreseen["obstacles"])
             raise HadbError(f"{foreseen['node']} cannot take over: {reasons}")
         # After a boot the cluster may be there before the minion.
-        while time.monotonic() < deadline:
+        for _ in waiting.polls(patience - waited, PAUSE):
             with contextlib.suppress(HadbError):
-                self.do("test.ping", through=node)
+                self.salt(node, "test.ping")
                 break
-            time.sleep(PAUSE)
         return str(foreseen["node"])
 
-    def watch(self, function: str, *arg: Any, through: str, **kwarg: Any) -> Any:
-        """Call a function that takes long, as :meth:`do` does, and print its progress."""
-        with hadb_watch.shown(self._opts, [self._minions[through]]):
-            return self.do(function, *arg, through=through, progress=True, **kwarg)
+    def do(
+        self, operation: RemoteOperation[_Arguments, _Result], through: str = ""
+    ) -> Callable[_Arguments, _Result]:
+        """Return what has a node carry out an operation: ``pair.do(moves.standby)("db2")``.
 
-    def do(self, function: str, *arg: Any, through: str = "", **kwarg: Any) -> Any:
-        """Call a function on a node, by default any that is in the cluster.
+        through
+            The node; default: any that is in the cluster.
 
-        Raises HadbError when it fails, or has not finished; Silent when the node does not answer.
+        That raises HadbError when the operation fails, or has not finished; Silent when the node does not answer.
         """
-        node = through or next(iter(self._facts))
-        answer = self._master["hadb_master.ask"](
-            function, list(arg), kwarg, nodes={node: self._minions[node]}
-        )
-        if answer["failed"]:
-            (why,) = answer["failed"].values()
+        return functools.partial(self.salt, through or self.members[0], operation.salt_name)
+
+    def watch(
+        self, operation: RemoteOperation[_Arguments, _Result], through: str
+    ) -> Callable[_Arguments, _Result]:
+        """Return what :meth:`do` does, for an operation that takes long. Its progress is printed."""
+
+        def call(*arg: _Arguments.args, **kwarg: _Arguments.kwargs) -> _Result:
+            with hadb_watch.shown(self._opts, [self._minions[through]]):
+                return self.salt(through, operation.salt_name, *arg, progress=True, **kwarg)
+
+        return call
+
+    def salt(self, node: str, function: str, /, *arg: Any, **kwarg: Any) -> Any:
+        """Call one of Salt's own functions on a node. It fails as :meth:`do` does."""
+        answered = self._master.send(function, arg, kwarg, {node: self._minions[node]})
+        if answered.failed:
+            why = answered.failed[node]
             silent = StillRunning if why["error"] == remote.GOES_ON else Silent
-            raise (silent if why["silent"] else HadbError)(remote.told(answer["failed"]))
-        found = answer["found"][node]
+            raise (silent if why["silent"] else HadbError)(remote.describe_failures(answered.failed))
+        found = answered.found[node]
         if isinstance(found, dict) and found.get("lacking"):
             raise HadbError(f"{function} has not finished: {'; '.join(found['lacking'])}")
         return found

@@ -108,7 +108,9 @@ class Master:
 
     def look(self, nodes: Nodes) -> remote.Answers[due.Look]:
         """Return what tells whether a run has anything to do."""
-        return self.send("hadb.look", kwarg={"code": self._checksums(_KINDS), **self.run_options()}, nodes=nodes)
+        return self.send(
+            "hadb.look", kwarg={"code": self._checksums(_KINDS), **self.run_options()}, nodes=nodes
+        )
 
     def remember(self, looks: Mapping[str, due.Look]) -> None:
         """Let the steps that remain of this run use what the nodes have just told. Each answer counts once."""
@@ -300,7 +302,13 @@ def master_for(opts: Mapping[str, Any], cluster: str | None = None) -> Master:
         pillar[CLUSTER] = str(cluster)
     functions = salt.loader.minion_mods(own)
     return master_of(
-        {"__opts__": own, "__context__": {}, "__salt__": functions, "__pillar__": pillar, "__grains__": grains}
+        {
+            "__opts__": own,
+            "__context__": {},
+            "__salt__": functions,
+            "__pillar__": pillar,
+            "__grains__": grains,
+        }
     )
 
 
@@ -311,7 +319,10 @@ def _with_other_release(answered: remote.Answers[Any]) -> list[str]:
 def _why_other_code(stale: Finding | None) -> Error:
     """Without a finding, the sync has not come to its end."""
     if stale is None:
-        error, remedy = "its minion has other modules of hadb than the master", "`salt-run hadb.check` syncs them"
+        error, remedy = (
+            "its minion has other modules of hadb than the master",
+            "`salt-run hadb.check` syncs them",
+        )
     else:
         error, remedy = f"expected {stale.expected}; found {stale.found}", stale.remedy
     return {"error": error, "remedy": remedy, "code": MODULES}

@@ -2,11 +2,14 @@
 
 import contextlib
 import re
-import time
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from hadb_core.database import db_config, db_facts
 from hadb_core.errors import HadbError, Refused
+from hadb_core.ops import node as node_ops
+from hadb_core.ops import server, server_online
+from hadb_core.waiting import polls
 from hadb_pair import BOOTED, Pair, Silent, say
 
 REBOOT = "a reboot"
@@ -40,36 +43,45 @@ _UPGRADE = (
 _OTHER_COLLATION = (11, 5)
 
 
+class MajorUpgrade(NamedTuple):
+    """The server's series before and after, such as ``(10, 11)`` and ``(11, 8)``."""
+
+    old: tuple[int, ...]
+    new: tuple[int, ...]
+
+    def __str__(self) -> str:
+        return "from {}.{} to {}.{}".format(*self.old, *self.new)
+
+
 def waiting(pair: Pair, node: str) -> dict[str, str]:
     """Return what a node waits for: new versions by package, and :data:`REBOOT` where some were installed since it has started."""
-    packages = dict(sorted(pair.do("pkg.list_upgrades", dist_upgrade=True, through=node).items()))
+    packages = dict(sorted(pair.salt(node, "pkg.list_upgrades", dist_upgrade=True).items()))
     return packages | ({REBOOT: ""} if _needs_reboot(pair, node) else {})
 
 
-def new_series(pair: Pair, offered: Mapping[str, Mapping[str, str]]) -> str:
-    """Return ``from 10.11 to 11.8`` where a node has or would get a later series than the running server's.
+def new_series(pair: Pair, offered: Mapping[str, Mapping[str, str]]) -> MajorUpgrade | None:
+    """Return the two series where a node has or would get a later series than the running server's.
 
     offered
         What :func:`waiting` says, by node.
     """
     # A node whose upgrade was cut off is no member.
     nodes = sorted({*pair.members, *offered})
-    installed = [pair.do("dbinstance.versions", through=node).get("server", "") for node in nodes]
+    installed = [pair.do(server.versions, node)().get("server", "") for node in nodes]
     coming = [
         version for some in offered.values() for name, version in some.items() if _SERVER.fullmatch(name)
     ]
-    running = pair.do("dbinstance.health", pair.settings["database"]["socket"], through=pair.active)
+    running = pair.do(server.health, pair.active)(pair.settings["database"]["socket"])
     old = db_facts.series(running.get("version", "")) or min(map(db_facts.series, installed))
     new = max(map(db_facts.series, installed + coming))
-    return "from {}.{} to {}.{}".format(*old, *new) if old and new > old else ""
+    return MajorUpgrade(old, new) if old and new > old else None
 
 
-def warnings(pair: Pair, series: str) -> dict[str, str]:
-    """Return what the pillar should say before an upgrade; ``series`` as :func:`new_series` has it."""
-    old, new = (tuple(map(int, one.split("."))) for one in re.findall(r"\d+\.\d+", series))
+def warnings(pair: Pair, series: MajorUpgrade) -> dict[str, str]:
+    """Return what the pillar should say before an upgrade."""
     database = pair.settings["database"]
     is_set = "character_set_collations" in db_config.named(database["settings"])
-    if is_set or database["flavour"] != "mariadb" or not old < _OTHER_COLLATION <= new:
+    if is_set or database["flavour"] != "mariadb" or not series.old < _OTHER_COLLATION <= series.new:
         return {}
     return {
         "collation": "new tables will get a different one than the old ones, and `nova-manage db sync` then fails: "
@@ -79,27 +91,25 @@ def warnings(pair: Pair, series: str) -> dict[str, str]:
 
 def finish(pair: Pair) -> dict[str, str]:
     """Upgrade the system tables where they are of an older series than the server, and say so."""
-    was_due = pair.active and pair.do(
-        "dbinstance.upgrade", pair.settings["database"]["socket"], through=pair.active
-    )
+    was_due = pair.active and pair.do(server_online.upgrade, pair.active)(pair.settings["database"]["socket"])
     return {"result": "the major upgrade is finished", "system tables": "upgraded"} if was_due else {}
 
 
 def mark(pair: Pair, node: str, under_way: bool) -> None:
     """Record whether a node is in standby for an upgrade."""
-    pair.do("file.touch" if under_way else "file.remove", _UNDER_WAY, through=node)
+    pair.salt(node, "file.touch" if under_way else "file.remove", _UNDER_WAY)
 
 
 def is_under_way(pair: Pair, node: str) -> bool:
     """Return what :func:`mark` has recorded."""
-    return bool(pair.do("file.file_exists", _UNDER_WAY, through=node))
+    return bool(pair.salt(node, "file.file_exists", _UNDER_WAY))
 
 
 def refuse_unfinished(pair: Pair, node: str) -> None:
     """Raise Refused where a node's packages are still being installed, are half installed, or wait for their reboot."""
     again = f"`salt-run hadb.maintain {node} upgrade=True` finishes that"
     try:
-        is_broken = pair.do("hadb.half_installed", through=node)
+        is_broken = pair.do(node_ops.half_installed, node)()
     except Silent:
         # It may just boot, and the cluster tells whether it could take over.
         return
@@ -113,7 +123,7 @@ def carry_out(pair: Pair, node: str) -> None:
     """Upgrade a node that was emptied, reboot it, and wait until its minion answers."""
     say(f"{node} gets its new packages, and reboots ...")
     try:
-        before = pair.do("file.read", _BOOT, through=node)
+        before = pair.salt(node, "file.read", _BOOT)
         # One that an interrupted command has left at work is waited for.
         state = _state(pair, node)
         if state == "failed":
@@ -130,22 +140,20 @@ def carry_out(pair: Pair, node: str) -> None:
 
 def _wait_for_boot(pair: Pair, node: str, before: str) -> str:
     """Return why a node has not booted anew, ``""`` when it has."""
-    deadline = time.monotonic() + _INSTALLED + BOOTED
-    while time.monotonic() < deadline:
+    for _ in polls(_INSTALLED + BOOTED, _POLL):
         # The minion is away while it is updated, and while its node boots.
         with contextlib.suppress(HadbError):
-            if pair.do("file.read", _BOOT, through=node) != before:
+            if pair.salt(node, "file.read", _BOOT) != before:
                 return ""
             if _state(pair, node) == "failed":
                 said = _run(pair, node, "journalctl", f"--unit={_UNIT}", "--lines=12", "--output=cat")
                 return f"the upgrade of {node} has failed, see `journalctl -u {_UNIT}` there:\n{said}"
-        time.sleep(_POLL)
     return f"{node} has not come back from its upgrade"
 
 
 def _needs_reboot(pair: Pair, node: str) -> bool:
-    changed = pair.do("file.lstat", _PACKAGES, through=node)["st_mtime"]
-    return bool(changed > pair.do("status.uptime", through=node)["since_t"])
+    changed = pair.salt(node, "file.lstat", _PACKAGES)["st_mtime"]
+    return bool(changed > pair.salt(node, "status.uptime")["since_t"])
 
 
 def _state(pair: Pair, node: str) -> str:
@@ -153,4 +161,4 @@ def _state(pair: Pair, node: str) -> str:
 
 
 def _run(pair: Pair, node: str, *argv: str) -> str:
-    return str(pair.do("cmd.run", list(argv), python_shell=False, through=node)).strip()
+    return str(pair.salt(node, "cmd.run", list(argv), python_shell=False)).strip()

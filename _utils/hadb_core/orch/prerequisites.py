@@ -85,20 +85,26 @@ def no_pillar(pillar: Mapping[str, Any], minion: str, master: bool, unreadable: 
     if pillar.get("_errors"):
         # The lines after the first quote the pillar, passwords too.
         why = str(pillar["_errors"][0]).partition("\n")[0]
-        return f"Salt cannot render the pillar of {minion}: {why}. What to do: the master's log has the line; correct the pillar"
+        return (
+            f"Salt cannot render the pillar of {minion}: {why}. "
+            "What to do: the master's log has the line; correct the pillar"
+        )
     if "hadb" in pillar:
         return ""
     who = "the master" if master else f"minion {minion}"
-    told = f"{who} has no hadb pillar"
+    lacks = f"{who} has no hadb pillar"
     if unreadable:
-        return f"{told}: Salt's user cannot read {', '.join(sorted(unreadable))}. What to do: `chown` or `chmod` it"
+        return f"{lacks}: Salt's user cannot read {', '.join(sorted(unreadable))}. What to do: `chown` or `chmod` it"
     if master:
         return (
-            f"{told} of its own. What to do: name the cluster by one of its minions, as in `salt-run hadb.check db1` and "
-            "`salt-run state.orchestrate hadb.orch pillar='{hadb_cluster: db1}'`; or give it the nodes' pillar: in the pillar's "
-            f"top.sls, below `base:`, add `'{minion}': [hadb]`"
+            f"{lacks} of its own. What to do: name the cluster by one of its minions, as in "
+            "`salt-run hadb.check db1` and `salt-run state.orchestrate hadb.orch pillar='{hadb_cluster: db1}'`; "
+            f"or give it the nodes' pillar: in the pillar's top.sls, below `base:`, add `'{minion}': [hadb]`"
         )
-    return f"{told}. What to do: in the pillar's top.sls, below `base:`, add `'{minion}': [hadb]`, with the file that the nodes get"
+    return (
+        f"{lacks}. What to do: in the pillar's top.sls, below `base:`, add `'{minion}': [hadb]`, "
+        "with the file that the nodes get"
+    )
 
 
 def no_formula(

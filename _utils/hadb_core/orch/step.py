@@ -17,8 +17,7 @@ def outcome(nodes: Mapping[str, str], answered: remote.Answers[Any], test: bool)
     returned = {**answered.found, **{node: why.get("states") for node, why in answered.failed.items()}}
     ran = {nodes[node]: states for node, states in returned.items() if states and remote.are_states(states)}
     without_states: dict[str, Mapping[str, Any]] = {
-        node: answered.failed.get(node)
-        or {"error": f"it has run no states: {returned[node]}", "remedy": ""}
+        node: answered.failed.get(node) or {"error": f"it has run no states: {returned[node]}", "remedy": ""}
         for node in nodes
         if nodes[node] not in ran
     }
