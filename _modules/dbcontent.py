@@ -6,10 +6,11 @@ is the form that it stores (see ``hadb_core.database.db_password``).
 """
 
 from collections.abc import Sequence
-from typing import Any
 
 from hadb_core import arguments
+from hadb_core.database import db_accounts, db_audit, db_facts
 from hadb_core.ops import accounts as accounts_ops
+from hadb_core.ops import server
 from hadb_minion import host
 
 __virtualname__ = "dbcontent"
@@ -19,7 +20,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def databases(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[str, Any]:
+def databases(flavour: str = "mariadb", socket: str = server.SOCKET) -> dict[str, db_facts.Encoding]:
     """Return the databases: ``{"nova": {"charset": ..., "collation": ...}}``.
 
     flavour, socket
@@ -31,10 +32,10 @@ def databases(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> di
 
         salt db1 dbcontent.databases
     """
-    return accounts_ops.databases(host(globals()), flavour, socket)
+    return accounts_ops.databases(host(globals()), socket)
 
 
-def accounts(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[str, Any]:
+def accounts(flavour: str = "mariadb", socket: str = server.SOCKET) -> dict[str, db_accounts.Authentication]:
     """Return the accounts: ``{"nova@%": {"plugin": ..., "open": ...}}``; ``open`` needs no password.
 
     flavour, socket
@@ -49,7 +50,7 @@ def accounts(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dic
     return accounts_ops.accounts(host(globals()), flavour, socket)
 
 
-def grants(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[str, Any]:
+def grants(flavour: str = "mariadb", socket: str = server.SOCKET) -> dict[str, dict[str, list[str]]]:
     """Return the grants on whole databases: ``{"nova@%": {"nova": ["ALL PRIVILEGES"]}}``; ``*`` is every database.
 
     flavour, socket
@@ -65,7 +66,7 @@ def grants(flavour: str = "mariadb", socket: str = accounts_ops.SOCKET) -> dict[
 
 
 @arguments.checked
-def access(apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, Any]:
+def access(apply: bool = False, close: str | Sequence[str] = ()) -> db_audit.Report:
     """Compare the running server with this minion's pillar. ``salt-run hadb.accounts`` calls it on the active node.
 
     apply

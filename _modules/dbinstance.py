@@ -1,13 +1,13 @@
-"""The database instance on the shared volume: make it, look into it, complete its contents.
+"""The database server of this node: look into it, and give it what it takes without a restart.
 
 Commands go to the server's local socket as root, which both flavours let in by operating system
-account. SQL travels by standard input. Passwords never leave this process: what the server gets
-is the form that it stores (see ``hadb_core.database.db_password``).
+account. SQL travels by standard input. No password is in an argument or a result.
 """
 
-from typing import Any
-
 from hadb_core import arguments
+from hadb_core.database import db_facts, db_pending
+from hadb_core.findings import Error
+from hadb_core.host import Host
 from hadb_core.ops import server, server_online
 from hadb_minion import host
 
@@ -35,7 +35,7 @@ def ping(socket: str = server.SOCKET, datadir: str = "") -> bool:
     return server.ping(host(globals()), socket, datadir)
 
 
-def health(socket: str = server.SOCKET) -> dict[str, Any]:
+def health(socket: str = server.SOCKET) -> db_facts.Health:
     """Return ``{"ok": bool, "error": text, "version": ..., "upgrade_due": bool, "full": text, ...}`` of the local server.
 
     ``upgrade_due``: the system tables are of an older MariaDB; run ``dbinstance.upgrade`` on this node. ``full``: what
@@ -53,7 +53,7 @@ def health(socket: str = server.SOCKET) -> dict[str, Any]:
     return server.health(host(globals()), socket)
 
 
-def durability(socket: str = server.SOCKET) -> dict[str, Any]:
+def durability(socket: str = server.SOCKET) -> db_facts.Durability:
     """Return whether the running settings keep acknowledged commits: ``{"safe", "faults", "settings"}``.
 
     socket
@@ -70,7 +70,7 @@ def durability(socket: str = server.SOCKET) -> dict[str, Any]:
 
 def pending(
     config: str = server.CONFIG, socket: str = server.SOCKET, flavour: str = "mariadb"
-) -> dict[str, Any]:
+) -> dict[str, db_pending.Difference] | Error:
     """Return what the option file says and the running server does not do yet: ``{name: {"file", "in_force"}}``.
 
     A setting that was taken out of the file has ``(default)`` there.
@@ -89,9 +89,10 @@ def pending(
     return server.pending(host(globals()), config, socket, flavour)
 
 
+@arguments.checked
 def reachable(
     host: str, port: int, account: str, password_key: str, timeout: int = 5, zone: str = ""
-) -> dict[str, Any]:
+) -> db_facts.Login:
     """Log in from this node by TCP, as a client of the database would.
 
     host, port
@@ -114,10 +115,15 @@ def reachable(
 
         salt db2 dbinstance.reachable 10.20.0.50 3306 nova hadb:database:accounts:nova:password
     """
-    return server.reachable(host(globals()), host, port, account, password_key, timeout, zone)
+    return server.reachable(_this_node(), host, port, account, password_key, timeout, zone)
 
 
-def versions() -> dict[str, str]:
+def _this_node() -> Host:
+    """In ``reachable`` the parameter ``host`` hides the function."""
+    return host(globals())
+
+
+def versions() -> db_facts.Versions:
     """Return what is installed: ``{"server": "mariadbd  Ver 11.8.6...", "client": ...}``.
 
     CLI Example:
@@ -132,7 +138,7 @@ def versions() -> dict[str, str]:
 @arguments.checked
 def settle(
     config: str = server.CONFIG, socket: str = server.SOCKET, flavour: str = "mariadb", test: bool = False
-) -> dict[str, Any]:
+) -> db_pending.Settled:
     """Internal. Apply those settings of the option file that need no restart of the server.
 
     config, socket, flavour

@@ -1,9 +1,6 @@
-"""What a database needs of its node: account, units, AppArmor, option file.
+"""The systemd units that could start a database server on this node, for SLS files."""
 
-Everything here is about one node and safe on any node at any time. The database itself is
-:mod:`dbinstance`'s.
-"""
-
+from hadb_core.database import db_node
 from hadb_core.ops import server_node
 from hadb_minion import host
 
@@ -14,7 +11,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def units(names: list[str] | None = None) -> dict[str, dict[str, bool]]:
+def units(names: list[str] | None = None) -> dict[str, db_node.Unit]:
     """Internal. Return ``{unit: {"masked": bool, "active": bool}}`` of the units that can start a server.
 
     names

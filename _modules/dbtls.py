@@ -3,9 +3,8 @@
 The key is read from the pillar or from its file here, and is in no argument and no answer.
 """
 
-from typing import Any
-
-from hadb_core.ops import server_tls
+from hadb_core.database import db_tls
+from hadb_core.ops import server, server_tls
 from hadb_minion import host
 
 __virtualname__ = "dbtls"
@@ -15,7 +14,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def status(names: list[str], socket: str = server_tls._SOCKET) -> dict[str, Any]:
+def status(names: list[str], socket: str = server.SOCKET) -> db_tls.Status:
     """Return how this node's files differ from ``hadb:database:tls``, and what is wrong with what that says.
 
     names
@@ -36,7 +35,7 @@ def status(names: list[str], socket: str = server_tls._SOCKET) -> dict[str, Any]
     return server_tls.status(host(globals()), names, socket)
 
 
-def reload(flavour: str = "mariadb", socket: str = server_tls._SOCKET) -> None:
+def reload(flavour: str = "mariadb", socket: str = server.SOCKET) -> None:
     """Let the running server take the files for new connections; open ones continue.
 
     flavour, socket

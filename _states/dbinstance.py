@@ -4,13 +4,14 @@ Once per cluster, on the node that has the volume. No instance or database is ov
 """
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from hadb_core.database import db_access, db_content, db_datadir, db_paths
 from hadb_core.effects import db_contents, server_paths
 from hadb_core.errors import HadbError, Invalid
-from hadb_core.ops import server
-from hadb_core.outcome import carry_out, converge
+from hadb_core.ops import server, server_instance
+from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.pillar import access
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
@@ -23,8 +24,8 @@ def __virtual__() -> str:
 
 
 def initialised(
-    name: str, mount_point: str, flavour: str, user: str = "mysql", config: str = "/etc/hadb/my.cnf"
-) -> dict[str, Any]:
+    name: str, mount_point: str, flavour: str, user: str = "mysql", config: str = server.CONFIG
+) -> StateResult:
     """Ensure that there is an instance in a data directory on the mounted volume.
 
     name
@@ -51,13 +52,12 @@ def initialised(
     args = {"datadir": name, "flavour": flavour, "user": user, "config": config}
 
     def plan() -> Plan:
-        place = db_datadir.Place(**server.place(host(globals()), name, mount_point))
         steps = db_datadir.plan(
-            place,
+            server_instance.place(name, mount_point),
             datadir=name,
             mount_point=mount_point,
             flavour=flavour,
-            uid=server.user_id(host(globals()), user),
+            uid=server_instance.user_id(user),
             test=__opts__["test"],
             args=args,
         )
@@ -70,7 +70,7 @@ def initialised(
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "dbinstance", steps),
+        apply=partial(carry_out, host(globals()), server_instance),
         test=__opts__["test"],
         done=f"There is a {flavour} instance in {name}",
     )
@@ -83,12 +83,12 @@ def content_present(
     presets: list[str],
     databases: dict[str, Any],
     accounts: dict[str, Any],
-    socket: str = "/run/mysqld/mysqld.sock",
-    pid_file: str = "/run/mysqld/mysqld.pid",
-    config: str = "/etc/hadb/my.cnf",
+    socket: str = server.SOCKET,
+    pid_file: str = server.PID_FILE,
+    config: str = server.CONFIG,
     other_accounts: Sequence[str] = (),
     close: Sequence[str] = (),
-) -> dict[str, Any]:
+) -> StateResult:
     """Ensure that the databases exist, and that the accounts have exactly the pillar's access.
 
     name
@@ -124,12 +124,18 @@ def content_present(
             - databases: {glance: {charset: utf8mb3, collation: utf8mb3_general_ci}}
             - accounts: {nova: {}, glance: {grants: {glance: ALL PRIVILEGES}}}
     """
-    said = {"presets": presets, "databases": databases, "accounts": accounts}
-    said |= {"other_accounts": other_accounts, "close": close}
+    here = host(globals())
+    wanted = {
+        "presets": presets,
+        "databases": databases,
+        "accounts": accounts,
+        "other_accounts": other_accounts,
+        "close": close,
+    }
     try:
-        target = access.wanted(said, __pillar__)
-        if __opts__["test"] and not server.ping(host(globals()), socket, name):
-            place = db_datadir.Place(**server.place(host(globals()), name, mount_point))
+        target = access.wanted(wanted, here.pillar)
+        if __opts__["test"] and not server.ping(here, socket, name):
+            place = server_instance.place(name, mount_point)
             return converge(
                 name,
                 plan=lambda: _prediction(target, flavour, place),
@@ -137,12 +143,10 @@ def content_present(
                 test=True,
                 done="",
             )
-        served = server.serve(host(globals()), name, flavour, socket, pid_file, config)
+        served = server_instance.serve(here, name, flavour, socket, pid_file, config)
     except HadbError as error:
         return {"name": name, "result": False, "changes": {}, "comment": str(error)}
-    ret = db_contents.Server(host(globals()).run_all, served, flavour).converge(
-        name, target, __opts__["test"]
-    )
+    ret = db_contents.Server(here.run_all, served, flavour).converge(name, target, __opts__["test"])
     if served != socket:
         _release(ret)
     return ret
@@ -156,8 +160,9 @@ def _prediction(target: db_content.Wanted, flavour: str, place: db_datadir.Place
     return Plan((Step("serve", "contents", "unknown, no server runs", "checked and completed"),))
 
 
-def _release(ret: dict[str, Any]) -> None:
+def _release(ret: StateResult) -> None:
     try:
-        server.release(host(globals()))
+        server_instance.release()
     except HadbError as error:
-        ret.update(result=False, comment=f"{ret['comment']}\n{error}")
+        ret["result"] = False
+        ret["comment"] += f"\n{error}"

@@ -2,14 +2,18 @@
 database running: nothing here starts, stops or restarts it.
 """
 
+from collections.abc import Callable
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
+from hadb_core import files as node_files
 from hadb_core.database import db_apparmor, db_config, db_directories, db_node, db_paths
-from hadb_core.effects import server_paths
+from hadb_core.effects import accounts, places, server_paths
 from hadb_core.errors import Invalid, NotReady
-from hadb_core.ops import server_node, server_trial
-from hadb_core.outcome import carry_out, converge
+from hadb_core.host import Host
+from hadb_core.ops import server, server_node, server_trial
+from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
@@ -21,7 +25,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def identity_present(name: str, group: str, uid: int, gid: int, home: str) -> dict[str, Any]:
+def identity_present(name: str, group: str, uid: int, gid: int, home: str) -> StateResult:
     """Ensure that the account that runs the server exists with these ids.
 
     name, group
@@ -46,13 +50,13 @@ def identity_present(name: str, group: str, uid: int, gid: int, home: str) -> di
     wanted = db_node.Identity(name, group, uid, gid, home)
 
     def plan() -> Plan:
-        there = server_node.identities(host(globals()), asdict(wanted))
+        there = accounts.identities(asdict(wanted), everyone=True)
         return db_node.plan_identity(there["users"], there["groups"], wanted)
 
-    return _converge(name, plan, f"User {name} has uid {uid} and gid {gid}")
+    return _converge(host(globals()), name, plan, f"User {name} has uid {uid} and gid {gid}")
 
 
-def units_masked(name: str, units: list[str] | None = None) -> dict[str, Any]:
+def units_masked(name: str, units: list[str] | None = None) -> StateResult:
     """Ensure that systemd can never start a database server: only Pacemaker does.
 
     name
@@ -68,11 +72,12 @@ def units_masked(name: str, units: list[str] | None = None) -> dict[str, Any]:
         no unit can start a database:
           dbnode.units_masked: []
     """
-    return _converge(
-        name,
-        lambda: db_node.plan_units(server_node.units(host(globals()), units), **server_node.unit_of_cluster(host(globals()))),
-        "No unit can start a database server",
-    )
+    here = host(globals())
+
+    def plan() -> Plan:
+        return db_node.plan_units(server_node.units(here, units), **server_node.unit_of_cluster())
+
+    return _converge(here, name, plan, "No unit can start a database server")
 
 
 def directories_present(
@@ -84,7 +89,7 @@ def directories_present(
     pid_file: str,
     error_log: str,
     settings: dict[str, Any],
-) -> dict[str, Any]:
+) -> StateResult:
     """Ensure that the server has the directories and logs that it needs on the node's own disks, also after a reboot.
 
     name
@@ -109,10 +114,10 @@ def directories_present(
             - error_log: /var/log/mysqld.log
             - settings: {tmpdir: /var/tmp/mysql}
     """
-    told = db_config.named(settings, datadir=datadir, socket=socket, pid_file=pid_file, log_error=error_log)
+    paths = db_config.named(settings, datadir=datadir, socket=socket, pid_file=pid_file, log_error=error_log)
 
     def plan() -> Plan:
-        rules, uses = server_node.read(host(globals()), db_directories.TMPFILES), db_directories.local(told, name)
+        rules, uses = node_files.read(db_directories.TMPFILES), db_directories.local(paths, name)
         return db_directories.plan(uses, server_paths.entries(uses), user, group, rules)
 
     return converge(
@@ -133,8 +138,8 @@ def apparmor_permits(
     backups: str = "",
     tls: bool = False,
     settings: dict[str, Any] | None = None,
-    binary: str = "/usr/sbin/mysqld",
-) -> dict[str, Any]:
+    binary: str = server.BINARY,
+) -> StateResult:
     """Ensure that AppArmor lets the server use its data directory.
 
     name
@@ -165,7 +170,7 @@ def apparmor_permits(
     """
 
     def plan() -> Plan:
-        facts = server_node.apparmor_facts(host(globals()), flavour, binary)
+        facts = places.apparmor(flavour, binary=binary)
         rules = db_apparmor.rules(datadir, files, config, backups, tls, db_config.named(settings or {}))
         wanted = db_apparmor.override(flavour, rules, facts["profiles"], facts["local"])
         if wanted is None:
@@ -175,7 +180,7 @@ def apparmor_permits(
         args = {"path": wanted.path, "text": wanted.text, "profile": wanted.profile}
         return Plan((Step("apparmor_permit", f"file {wanted.path}", None, rules, args),))
 
-    return _converge(name, plan, f"AppArmor lets the server use {datadir}")
+    return _converge(host(globals()), name, plan, f"AppArmor lets the server use {datadir}")
 
 
 def configured(
@@ -189,9 +194,9 @@ def configured(
     port: int,
     bind_address: str,
     settings: dict[str, Any],
-    binary: str = "/usr/sbin/mysqld",
+    binary: str = server.BINARY,
     mount_point: str = "",
-) -> dict[str, Any]:
+) -> StateResult:
     """Ensure that the server's option file is as the pillar wants it, and that the server can start with it.
 
     name
@@ -207,7 +212,7 @@ def configured(
         Of the volume. A change that puts a part of the instance elsewhere fails the state.
 
     **Safety**: a running server is not restarted; it takes the file at its next start. A new file is
-    first tried with the server of this node (see ``dbtrial``). One that it would not start with fails
+    first tried with the server of this node. One that it would not start with fails
     the state, also in a test run, and the old file stays.
 
     .. code-block:: yaml
@@ -224,17 +229,15 @@ def configured(
             - bind_address: 0.0.0.0
             - settings: {innodb_buffer_pool_size: 8G}
     """
-    places = (flavour, datadir, socket, pid_file, error_log, user, port, bind_address)
+    here = host(globals())
+    basics = (flavour, datadir, socket, pid_file, error_log, user, port, bind_address)
 
     def plan() -> Plan:
-        whole = documents.revealed(settings, __pillar__)
+        whole = documents.revealed(settings, here.pillar)
         found = db_config.faults(whole)
         if found:
             raise Invalid(found)
-        text, there = (
-            db_config.render(db_config.Server(*places, whole, mount_point)),
-            server_node.read(host(globals()), name),
-        )
+        text, there = db_config.render(db_config.Server(*basics, whole, mount_point)), node_files.read(name)
         steps = db_config.plan(name, there, text, user, server_paths.is_private(name, user))
         # A node without an option file may join a pair that has such a part: the preflight asks both nodes.
         old = server_paths.configured(name) if mount_point else None
@@ -246,8 +249,8 @@ def configured(
             if found:
                 raise Invalid([*found, f"{name} was not changed."])
         try:
-            found = server_trial.faults(host(globals()), 
-                text, flavour, binary, settings, start=there != text, path=name, mount_point=mount_point
+            found = server_trial.faults(
+                here, text, flavour, binary, settings, start=there != text, path=name, mount_point=mount_point
             )
         except NotReady:
             return replace(
@@ -259,14 +262,14 @@ def configured(
             )
         return steps
 
-    return _converge(name, plan, f"{name} is as wanted")
+    return _converge(here, name, plan, f"{name} is as wanted")
 
 
-def _converge(name: str, plan: Any, done: str) -> dict[str, Any]:
+def _converge(here: Host, name: str, plan: Callable[[], Plan], done: str) -> StateResult:
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "dbnode", steps),
+        apply=partial(carry_out, here, server_node),
         test=__opts__["test"],
         done=done,
     )

@@ -1,10 +1,10 @@
 """Ensure that the server has the pillar's certificate. Node scope: safe on any node, at any time."""
 
-from typing import Any
+from functools import partial
 
 from hadb_core.errors import Invalid
 from hadb_core.ops import server_tls
-from hadb_core.outcome import carry_out, converge
+from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
 
@@ -15,7 +15,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) -> dict[str, Any]:
+def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) -> StateResult:
     """Ensure that this node has certificate, key and CA of ``hadb:database:tls``, and that a running server uses them.
 
     hosts
@@ -34,10 +34,12 @@ def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) 
             - group: mysql
             - socket: /run/mysqld/mysqld.sock
     """
+    here = host(globals())
+    # Kept from the first plan: after the change the key is no longer there to be found.
     exposed: list[str] = []
 
     def plan() -> Plan:
-        found = server_tls.status(host(globals()), hosts, socket)
+        found = server_tls.status(here, hosts, socket)
         if found["faults"] and found["outdated"]:
             raise Invalid([*found["faults"], "The server's certificate was not changed."])
         steps = []
@@ -65,7 +67,7 @@ def present(name: str, hosts: list[str], flavour: str, group: str, socket: str) 
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "dbtls", steps),
+        apply=partial(carry_out, here, server_tls),
         test=__opts__["test"],
         done="The server's certificate is as in the pillar",
     )

@@ -177,6 +177,10 @@ class Node:
         """Return the result of a state function."""
         return self.call(function, kind="_states", test=test, **kwargs)
 
+    def operation(self, function: str, *args: Any, **kwargs: Any) -> Any:
+        """Return the result of an operation, named as in ``hadb_core.ops``: ``server_instance.serve``."""
+        return self.call(function, *args, kind="ops", **kwargs)
+
     def made(self, settings: Mapping[str, Any]) -> None:
         """Write the option file and make the instance."""
         self.configure(settings)

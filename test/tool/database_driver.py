@@ -1,15 +1,21 @@
-"""Runs one function of hadb's database modules in a chroot: an order on stdin, its answer on stdout, as JSON.
+"""Runs one of hadb's database functions, states or operations in a chroot: an order on stdin, its answer on stdout.
 
-The modules get the dunders that Salt gives them; ``cmd.run_all`` is a stand-in without Salt, because a
-chroot of another Debian release cannot use this machine's Salt.
+Both are JSON. A chroot of another Debian release cannot use this machine's Salt, and no cluster runs in it, so this
+file stands in for both. The formula may be that of an old release, so nothing here imports what only today's has.
 """
 
 from __future__ import annotations
 
+import importlib
+import importlib.util
+import inspect
 import json
 import subprocess
 import sys
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 ORDER = json.load(sys.stdin)
@@ -17,7 +23,6 @@ FORMULA = Path(ORDER["formula"])
 sys.path[:0] = [f"{FORMULA}/_utils", "/mnt/test"]
 
 from hadb_core.errors import HadbError  # noqa: E402
-from support import load  # noqa: E402
 
 # What a cluster does to the server; none runs in a chroot.
 DAEMON = "start-stop-daemon --pidfile /run/mysqld/cluster"
@@ -36,7 +41,7 @@ def run_all(
     timeout: float | None = None,
     **_salt: Any,
 ) -> dict[str, Any]:
-    """Stand in for Salt's ``cmd.run_all``."""
+    """Run a program. One that the chroot lacks ends with 127, as in a shell."""
     inside = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", **(env or {})}
     try:
         done = subprocess.run(
@@ -47,13 +52,13 @@ def run_all(
     return {"retcode": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
 
 
-def progress(event: dict[str, str], _tag: str) -> None:
+def progress(line: str) -> None:
     """Give a progress line to the script that a test may have left."""
-    run_all(["sh", "/run/progress", event["line"]])
+    run_all(["sh", "/run/progress", line])
 
 
 def document() -> dict[str, Any]:
-    """Stand in for ``hadb.document``: a test's pillar over the lab's, which has neither presets nor accounts here."""
+    """Stand in for the merged pillar: a test's pillar over the lab's, which has neither presets nor accounts here."""
     # Late, because most orders do not ask.
     import documents
     from hadb_core.pillar.document import merge, redacted
@@ -64,7 +69,7 @@ def document() -> dict[str, Any]:
 
 
 class Cluster:
-    """Stands in for the module ``pacemaker``. A test may leave scripts in /run: before-stop, before-start, after-start."""
+    """Stands in for Pacemaker. A test may leave scripts in /run: before-stop, before-start, after-start."""
 
     def __init__(self) -> None:
         self.failures: list[dict[str, Any]] = []
@@ -82,43 +87,83 @@ class Cluster:
     def cleanup(self, *_: Any, **__: Any) -> None:
         self.failures = []
 
-    def settled(self, *_: Any) -> None:
+    def settled(self, *_: Any, **__: Any) -> None:
         """Nothing happens in the background."""
 
-    def status(self) -> dict[str, Any]:
+    def status(self, *_: Any, **__: Any) -> dict[str, Any]:
         server = {"managed": True, "active": Path("/run/mysqld/mysqld.sock").exists(), "role": "Starting"}
         return {"running": True, "resources": {"db-server": server}, "failures": self.failures}
 
 
-def main(order: dict[str, Any]) -> None:
-    """Carry the order out."""
+def cluster_functions() -> dict[str, Callable[..., Any]]:
+    """Return the functions of one :class:`Cluster` by name."""
     cluster = Cluster()
-    salt: dict[str, Any] = {"cmd.run_all": run_all, "event.fire_master": progress}
-    salt |= {"hadb.document": document, "hadb.faults": list}
-    salt |= {f"pacemaker.{name}": getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
-    opts, pillar = {"test": order["test"]}, order["pillar"]
-    for path in sorted(FORMULA.glob("_modules/db*.py")):
-        module = load(str(path), salt=salt, opts=opts, pillar=pillar)
-        salt.update(
-            {
-                f"{module.__virtualname__}.{key}": value
-                for key, value in vars(module).items()
-                if not key.startswith("_")
-            }
-        )
-        module.__dict__["__salt__"] = salt
-    name, function = order["function"].split(".")
-    target = (
-        salt[order["function"]]
-        if order["kind"] == "_modules"
-        else getattr(load(f"{FORMULA}/_states/{name}.py", salt=salt, opts=opts, pillar=pillar), function)
+    return {name: getattr(cluster, name) for name in vars(Cluster) if name[0] != "_"}
+
+
+def load(path: Path, salt: dict[str, Any]) -> ModuleType:
+    """Return a module or state file with the dunders that Salt gives it."""
+    spec = importlib.util.spec_from_file_location(f"{path.stem}_under_test", path)
+    assert spec and spec.loader
+    module = importlib.util.module_from_spec(spec)
+    dunders = {"__salt__": salt, "__opts__": {"test": ORDER["test"]}, "__pillar__": ORDER["pillar"]}
+    vars(module).update(dunders, __grains__={}, __context__={})
+    spec.loader.exec_module(module)
+    return module
+
+
+def with_host(kind: str, name: str, function: str) -> Callable[..., Any]:
+    """Return a function of a formula whose operations are handed a ``Host``."""
+    from hadb_core.effects import cluster
+    from hadb_core.host import Host
+
+    host = Host(
+        run_all=run_all,
+        minion_id="db1",
+        document=document,
+        faults=list,
+        pillar=ORDER["pillar"],
+        progress=progress,
     )
+    vars(cluster).update(cluster_functions())
+    if kind == "ops":
+        operation = getattr(importlib.import_module(f"hadb_core.ops.{name}"), function)
+        return partial(operation, host) if "host" in inspect.signature(operation).parameters else operation
+    # The real one imports Salt.
+    minion = sys.modules["hadb_minion"] = ModuleType("hadb_minion")
+    vars(minion)["host"] = lambda _dunders: host
+    return getattr(load(FORMULA / kind / f"{name}.py", {}), function)
+
+
+def with_salt_functions(kind: str, name: str, function: str) -> Callable[..., Any]:
+    """Return a function of a release up to 1.3, whose modules call each other through ``__salt__``."""
+    salt: dict[str, Any] = {
+        "cmd.run_all": run_all,
+        "event.fire_master": lambda event, _tag: progress(event["line"]),
+        "hadb.document": document,
+        "hadb.faults": list,
+        **{f"pacemaker.{key}": value for key, value in cluster_functions().items()},
+    }
+    for path in sorted(FORMULA.glob("_modules/db*.py")):
+        module = load(path, salt)
+        salt |= {
+            f"{module.__virtualname__}.{key}": value for key, value in vars(module).items() if key[0] != "_"
+        }
+    if kind == "_modules":
+        return salt[f"{name}.{function}"]
+    return getattr(load(FORMULA / kind / f"{name}.py", salt), function)
+
+
+def main() -> None:
+    """Carry the order out."""
+    find = with_host if (FORMULA / "_utils/hadb_core/host.py").exists() else with_salt_functions
+    function = find(ORDER["kind"], *ORDER["function"].split("."))
     try:
-        answer = {"value": target(*order["args"], **order["kwargs"])}
+        answer = {"value": function(*ORDER["args"], **ORDER["kwargs"])}
     except HadbError as error:
         answer = {"error": type(error).__name__, "text": str(error)}
     json.dump(answer, sys.stdout, default=str)
 
 
 if __name__ == "__main__":
-    main(ORDER)
+    main()

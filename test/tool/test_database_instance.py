@@ -151,7 +151,7 @@ def test_contents_are_completed_while_the_server_runs(instance: Node) -> None:
 
 def test_a_run_killed_with_its_temporary_server_blocks_nothing(instance: Node) -> None:
     assert (
-        instance.call("dbinstance.serve", "/dbmnt/mysql", instance.flavour)
+        instance.operation("server_instance.serve", "/dbmnt/mysql", instance.flavour)
         == "/run/hadb/database/mysqld.sock"
     )
     assert len(_servers(instance)) == 2  # the server and the one that limits its time
@@ -161,7 +161,7 @@ def test_a_run_killed_with_its_temporary_server_blocks_nothing(instance: Node) -
 
 
 def test_a_temporary_server_without_its_guard_blocks_nothing(instance: Node) -> None:
-    instance.call("dbinstance.serve", "/dbmnt/mysql", instance.flavour)
+    instance.operation("server_instance.serve", "/dbmnt/mysql", instance.flavour)
     guard = int((instance.work / "run/hadb/database/guard.pid").read_text())
     os.kill(guard, signal.SIGKILL)
     done = _content(instance)

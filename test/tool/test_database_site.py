@@ -146,7 +146,7 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
         f"SET GLOBAL long_query_time = 3; CREATE USER nova@ctl1 IDENTIFIED BY '{PASSWORD}' REQUIRE SSL; "
         "GRANT ALL ON nova.* TO nova@ctl1"
     )
-    server = node.call("dbliving.server", ["/dbmnt"])
+    server = node.operation("existing_server.server", ["/dbmnt"])
     written = living_server.database({"server": server, "options": server["options"], "user": {}}, {})
     assert written["accounts"] == {
         "nova": {"password": "TODO", "hosts": ["ctl1"], "grants": {"nova": "ALL PRIVILEGES"}, "tls": True}
@@ -156,7 +156,7 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
     def adoption(database):
         site = document()
         site["database"] = {**site["database"], **database, "user": site["database"]["user"], "databases": {}}
-        return node.call("dbliving.adoption", site)
+        return node.operation("existing_server.adoption", site)
 
     told = adoption(written)
     assert told["refused"] == [] and {"server wait_timeout: 77", "server binlog_do_db: nova,keystone"} <= set(

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core import mounts
 from hadb_core.adoption.items import Item, changed, kept, refused
 from hadb_core.database import (
     db_access,
+    db_accounts,
     db_config,
     db_content,
     db_hosts,
@@ -29,6 +30,23 @@ _FIXED = {
         for name in ("lower_case_table_names", "innodb_page_size", "innodb_data_file_path")
     },
 }
+
+
+class ExistingServer(TypedDict, total=False):
+    """A running server that hadb did not set up, with its secrets hidden. Empty where none runs.
+
+    options
+        Of its files and its command line.
+    given, set
+        The variables that it has from a file, and those that were set while it ran.
+    """
+
+    flavour: str
+    options: dict[str, str | list[str] | None]
+    variables: dict[str, str]
+    given: list[str]
+    set: list[str]
+    accounts: dict[str, db_accounts.Summary]
 
 
 def settings(living: Mapping[str, Any], config: str, tried: Mapping[str, str]) -> Iterator[Item]:

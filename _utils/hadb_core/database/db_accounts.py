@@ -7,7 +7,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
 from hadb_core.database import db_hosts, db_password, db_sql
 from hadb_core.database.db_sql import GRANT_OPTION
@@ -240,7 +240,24 @@ def spelt(flavour: str, privileges: Iterable[str]) -> set[str]:
     return {renamed.get(one, one) for one in privileges} - {"USAGE", ""}
 
 
-def summary(account: Held) -> dict[str, Any]:
+class Authentication(TypedDict):
+    """How an account logs in. ``open``: it needs no password."""
+
+    plugin: str
+    open: bool
+
+
+class Summary(Authentication):
+    """See :func:`summary`."""
+
+    locked: bool
+    local: bool
+    tls: bool
+    grants: dict[str, list[str]]
+    more: bool
+
+
+def summary(account: Held) -> Summary:
     """Return an account as plain data, without any password. ``more`` says that it has what no pillar can say."""
     whole = {one.database: one.words() for one in account.grants.values() if not one.part}
     plugins = {one.plugin for one in account.methods}

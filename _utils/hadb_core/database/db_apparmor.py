@@ -11,6 +11,7 @@ import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import TypedDict
 
 from hadb_core import AGENT_STATE
 from hadb_core.database import db_datadir, db_paths, db_server, db_tls
@@ -24,6 +25,14 @@ _OF_MYSQL = "usr.sbin.mysqld"
 _ATTACHED = re.compile(r"""^(?:profile\s+(?:[^/\s"]\S*\s+)?)?"?(/[^\s"]+)"?\s[^\n#]*\{""", re.MULTILINE)
 _LOCAL = re.compile(r"^\s*#?include\s+(?:if\s+exists\s+)?<(local/[^>]+)>", re.MULTILINE)
 _CHOICE = re.compile(r"\{([^{}]*)\}")
+
+
+class Confinement(TypedDict):
+    """AppArmor on a node: the text of the profile that confines the server, if any, and of its local file."""
+
+    enabled: bool
+    profiles: dict[str, str]
+    local: str
 
 
 @dataclass(frozen=True)

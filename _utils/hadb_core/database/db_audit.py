@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TypedDict
 
-from hadb_core.database import db_access, db_accounts, db_hosts, db_password, db_sql
+from hadb_core.database import db_access, db_accounts, db_hosts, db_password, db_settings, db_sql
 from hadb_core.database.db_access import Facts, fault
 from hadb_core.database.db_accounts import Held
 from hadb_core.database.db_content import OTHERS, Wanted
@@ -18,7 +19,25 @@ PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
     "locked",
 )
 _BY_SOCKET_ONLY = frozenset(("root", "mysql"))
+_TRIGGER_NOT_TRUSTED = "ERROR 1419 "
 _NAMELESS = "DELETE FROM mysql.db WHERE User = ''; FLUSH PRIVILEGES"
+
+
+class Report(TypedDict):
+    """The result of ``dbcontent.access``. ``accounts`` is a :func:`listing`."""
+
+    accounts: dict[str, dict[str, str]]
+    changes: dict[str, dict[str, object]]
+    failures: list[str]
+    warnings: list[str]
+
+
+class Fault(TypedDict):
+    """Access that is not as the pillar says. A ``warning`` does not fail ``hadb.verify``."""
+
+    found: str
+    remedy: str
+    warning: bool
 
 
 def keepers(accounts: Sequence[Held], target: Wanted) -> dict[str, list[Held]]:
@@ -148,6 +167,19 @@ def undone(changes: Iterable[db_access.Change]) -> Iterator[Finding]:
     for one in changes:
         if one.does is not db_access.Does.MARK:
             yield fault(f"not as the pillar says: {one}", "`salt-run hadb.accounts apply=True`")
+
+
+def faults(found: Iterable[Finding], rehearsed: Iterable[Finding], settings: Mapping[str, str]) -> list[Fault]:
+    """Return the findings of a survey and of a rehearsal, each with whether it is only a warning.
+
+    settings
+        Of the option file that the pillar describes.
+    """
+    # kolla-ansible switches that on for its migrations, and off behind them. It must not leave verify failing.
+    is_trusted = not db_settings.is_off(settings.get("log_bin_trust_function_creators", "OFF"))
+    rated = [(one, False) for one in found]
+    rated += [(one, is_trusted and _TRIGGER_NOT_TRUSTED in one.found) for one in rehearsed]
+    return [{"found": one.found, "remedy": one.remedy, "warning": warning} for one, warning in rated]
 
 
 def _has_password(account: Held) -> bool:

@@ -9,7 +9,7 @@ import datetime
 import json
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.database import db_log, db_settings, db_sql
 from hadb_core.errors import Unreadable
@@ -68,6 +68,58 @@ CLIENT = """SELECT JSON_OBJECT('version', VERSION(), 'zone', @@global.time_zone,
 """
 
 
+class _Answer(TypedDict):
+    ok: bool
+    error: str
+
+
+class Health(_Answer, total=False):
+    """The result of ``dbinstance.health``. Only a server that is ``ok`` has more than that and ``error``."""
+
+    version: str
+    log: str | None
+    read_only: int
+    datadir: str
+    max_connections: int
+    connections: int
+    upgrade_due: bool
+    full: str
+
+
+class _Login(_Answer):
+    version: str
+
+
+class Login(_Login, total=False):
+    """The result of ``dbinstance.reachable``. ``known`` answers the question for a named time zone."""
+
+    zone: str
+    offset: int
+    known: bool
+
+
+class Durability(TypedDict):
+    """The result of ``dbinstance.durability``."""
+
+    safe: bool
+    faults: list[str]
+    settings: dict[str, str]
+
+
+class Versions(TypedDict, total=False):
+    """What the installed programs say of their version."""
+
+    server: str
+    client: str
+
+
+class Encoding(TypedDict):
+    """A database's defaults for new tables."""
+
+    charset: str
+    collation: str
+
+
 def flavour(version: str) -> str:
     """Return which server says that this is its version."""
     return "mariadb" if "MariaDB" in version else "mysql"
@@ -121,7 +173,7 @@ def databases(found: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     return facts
 
 
-def durability(row: Mapping[str, Any]) -> dict[str, Any]:
+def durability(row: Mapping[str, Any]) -> Durability:
     """Return ``{"safe": bool, "faults": [...], "settings": {...}}`` of the values in force."""
     faults = []
     for name, (wanted, why) in db_settings.DURABLE.items():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused
 from hadb_core.plan import Plan, Step
@@ -23,6 +23,33 @@ class Identity:
     uid: int
     gid: int
     home: str
+
+
+class Identities(TypedDict):
+    """A node's users with their uid and gid, and its groups with their gid."""
+
+    users: dict[str, tuple[int, int]]
+    groups: dict[str, int]
+
+
+class Unit(TypedDict):
+    """A systemd unit that can start a server."""
+
+    masked: bool
+    active: bool
+
+
+class ClusterUnit(TypedDict):
+    """Whether Pacemaker starts the database by a systemd unit, as in pairs that were built by hand.
+
+    needed
+        The unit by which it would start it now, or ``""``.
+    started
+        Whether it has started what runs.
+    """
+
+    needed: str
+    started: bool
 
 
 def plan_identity(users: Mapping[str, tuple[int, int]], groups: Mapping[str, int], wanted: Identity) -> Plan:
@@ -64,7 +91,7 @@ def plan_units(units: Mapping[str, Mapping[str, Any]], needed: str = "", started
         Name to ``{"masked": bool, "active": bool}``. A unit that runs is refused, not stopped: hadb
         takes no database down, and masking alone would let it run beside Pacemaker.
     needed, started
-        As ``dbnode.unit_of_cluster`` returns them.
+        See :class:`ClusterUnit`.
     """
     if needed:
         raise Refused(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Collection, Mapping
+from typing import TypedDict
 
 from hadb_core import secret_values
 from hadb_core.database import db_config, db_sql
@@ -15,6 +16,22 @@ _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _MEBIBYTE = 1 << 20
 REMOVED = "(default)"
 """As a setting's value in the file: it was taken out."""
+
+
+class Difference(TypedDict):
+    """A setting as the option file has it, and as the running server does."""
+
+    file: str
+    in_force: str
+
+
+class Settled(TypedDict, total=False):
+    """The result of ``dbinstance.settle``. A dry run has only ``would``, a real one the other three."""
+
+    would: dict[str, Difference]
+    done: dict[str, Difference]
+    left: dict[str, Difference]
+    adjusted: dict[str, Difference]
 
 
 def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]:
@@ -45,16 +62,17 @@ def removed(text: str, in_force: Mapping[str, str], given: Collection[str]) -> d
     }
 
 
-def shown(waiting: Mapping[str, Mapping[str, str]]) -> dict[str, dict[str, str]]:
+def shown(waiting: Mapping[str, Mapping[str, str]]) -> dict[str, Difference]:
     """Return what waits without its secrets, and without what the server masks with stars: that cannot be compared."""
     return {
-        name: {
-            side: secret_values.HIDDEN if value != REMOVED and secret_values.is_secret(name, value) else value
-            for side, value in one.items()
-        }
+        name: {"file": _shown(name, one["file"]), "in_force": _shown(name, one["in_force"])}
         for name, one in waiting.items()
         if not re.fullmatch(r"\*+", one["in_force"] or "")
     }
+
+
+def _shown(name: str, value: str) -> str:
+    return secret_values.HIDDEN if value != REMOVED and secret_values.is_secret(name, value) else value
 
 
 def _in_unit_of(value: str, found: str) -> str:

@@ -55,9 +55,13 @@ def local_client(program: str, socket: str, *, raw: bool = True) -> list[str]:
         "--skip-column-names",
         "--binary-mode",
         "--default-character-set=utf8mb4",
-        # A socket needs no TLS, and since 11.4 this client refuses a server that has none.
-        *(["--skip-ssl"] if program.endswith("mariadb") else []),
+        *_without_tls(program),
     ]
+
+
+def _without_tls(program: str) -> list[str]:
+    """A socket needs no TLS, and since 11.4 MariaDB's client refuses a server that has none."""
+    return ["--skip-ssl"] if program.endswith("mariadb") else []
 
 
 def remote_client(program: str, host: str, port: int, seconds: int, sql: str) -> list[str]:
@@ -80,13 +84,12 @@ def remote_client(program: str, host: str, port: int, seconds: int, sql: str) ->
 
 def account_client(program: str, socket: str, sql: str) -> list[str]:
     """Return the same for the local socket."""
-    tls = ["--skip-ssl"] if program.endswith("mariadb") else []
     return [
         program,
         "--defaults-file=/dev/stdin",
         "--protocol=socket",
         f"--socket={socket}",
-        *tls,
+        *_without_tls(program),
         f"--execute={sql}",
     ]
 

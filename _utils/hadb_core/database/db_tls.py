@@ -9,7 +9,7 @@ import contextlib
 import os
 import ssl
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
 from hadb_core.database import pem
 
@@ -25,6 +25,19 @@ _NO_ROOT, _NOT_YET_VALID, _EXPIRED, _OTHER_NAME, _OTHER_ADDRESS = 2, 9, 10, 62, 
 _NO_CERTIFICATE = "holds no certificate; give it as PEM, from -----BEGIN CERTIFICATE----- on"
 _NO_KEY = "holds no private key; give it as PEM, from -----BEGIN PRIVATE KEY----- on"
 _ROUNDS = 5  # a handshake takes two or three
+
+
+class _Status(TypedDict):
+    faults: list[str]
+    outdated: list[str]
+    reload: bool
+
+
+class Status(_Status, total=False):
+    """The result of ``dbtls.status``."""
+
+    warnings: list[str]
+    exposed: str
 
 
 class Material(NamedTuple):

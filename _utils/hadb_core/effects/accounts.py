@@ -7,8 +7,10 @@ import pwd
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from hadb_core.database.db_node import Identities
 
-def identities(wanted: Mapping[str, Any] | None, *, everyone: bool = False) -> dict[str, Any]:
+
+def identities(wanted: Mapping[str, Any] | None, *, everyone: bool = False) -> Identities:
     """Return ``{"users": {name: (uid, gid)}, "groups": {name: gid}}`` of those with an account's names or ids.
 
     everyone

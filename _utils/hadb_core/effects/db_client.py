@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from hadb_core import files, process
 from hadb_core.database import db_facts, db_server, db_sql
@@ -84,7 +84,7 @@ def ping(run_all: RunAll, socket: str) -> str:
 
 def reachable(
     run_all: RunAll, host: str, port: int, account: str, password: str, timeout: int = 5, zone: str = ""
-) -> dict[str, Any]:
+) -> db_facts.Login:
     """Log in by TCP, and return what ``dbinstance.reachable`` does."""
     argv = db_server.remote_client(program(), host, port, timeout, db_facts.client(zone))
     login = db_sql.option_file("client", {"user": account, "password": password})
@@ -92,7 +92,7 @@ def reachable(
         done = run(run_all, argv, stdin=login, timeout=timeout + 10)
     except CommandFailed as error:
         return {"ok": False, "version": "", "error": (error.err or error.out).strip()}
-    return {"ok": True, "error": "", **db_facts.rows(done.out, argv[0])[0]}
+    return cast(db_facts.Login, {"ok": True, "error": "", **db_facts.rows(done.out, argv[0])[0]})
 
 
 def set_online(socket: str) -> list[str]:

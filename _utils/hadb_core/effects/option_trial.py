@@ -49,7 +49,7 @@ def faults(
     start: bool = False,
     knows_zones: bool = True,
 ) -> list[str]:
-    """Return why a server would not start with an option file, or not heed a new value; see ``dbtrial.faults``.
+    """Return why a server would not start with an option file, or not heed a new value; see ``ops.server_trial.faults``.
 
     keys
         The pillar's spelling of each setting.
@@ -235,5 +235,5 @@ def _directory(user: str, needed: int) -> Iterator[str]:
         yield directory
     finally:
         shutil.rmtree(directory, ignore_errors=True)
-        with contextlib.suppress(OSError):  # a server of dbinstance.serve has its socket there
+        with contextlib.suppress(OSError):  # the temporary server has its socket there
             place.rmdir()

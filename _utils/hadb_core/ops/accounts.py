@@ -1,92 +1,103 @@
-"""What is in the database server: databases, accounts, grants.
+"""The databases, accounts and grants of this node's running server, and how they differ from the pillar's.
 
-Commands go to the server's local socket as root, which both flavours let in by operating system
-account. SQL travels by standard input. Passwords never leave this process: what the server gets
-is the form that it stores (see ``hadb_core.database.db_password``).
+Passwords never leave this process: the server gets the form that it stores (see ``database.db_password``).
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
-from hadb_core.database import db_accounts, db_audit, db_facts
+from hadb_core.database import db_accounts, db_audit, db_config, db_facts
 from hadb_core.effects import db_client, db_contents
 from hadb_core.errors import Refused
 from hadb_core.findings import Finding
 from hadb_core.host import Host, remote
+from hadb_core.ops.server import SOCKET
 from hadb_core.pillar import access as pillar_access
+from hadb_core.settings import Document
 
-SOCKET = "/run/mysqld/mysqld.sock"
 
-
-def databases(host: Host, flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
-    """Return the databases: ``{"nova": {"charset": ..., "collation": ...}}``.
-
-    flavour, socket
-        ``mariadb`` or ``mysql``, and the server's local socket.
-    """
+def databases(host: Host, socket: str = SOCKET) -> dict[str, db_facts.Encoding]:
+    """Return the databases by name."""
     return dict(db_facts.databases(db_client.query(host.run_all, db_facts.DATABASES, socket))["databases"])
 
 
-def accounts(host: Host, flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
-    """Return the accounts: ``{"nova@%": {"plugin": ..., "open": ...}}``; ``open`` needs no password.
+def summaries(host: Host, flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, db_accounts.Summary]:
+    """Return the accounts by ``name@host``, without roles."""
+    found = db_contents.accounts(host.run_all, socket, flavour)
+    return {str(one): db_accounts.summary(one) for one in found if one.methods}
 
-    flavour, socket
-        As in :func:`databases`.
-    """
+
+def accounts(
+    host: Host, flavour: str = "mariadb", socket: str = SOCKET
+) -> dict[str, db_accounts.Authentication]:
+    """Return how each account logs in."""
     return {
-        who: {"plugin": one["plugin"], "open": one["open"]}
-        for who, one in _summaries(host, flavour, socket).items()
+        account: {"plugin": summary["plugin"], "open": summary["open"]}
+        for account, summary in summaries(host, flavour, socket).items()
     }
 
 
-def grants(host: Host, flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, Any]:
-    """Return the grants on whole databases: ``{"nova@%": {"nova": ["ALL PRIVILEGES"]}}``; ``*`` is every database.
-
-    flavour, socket
-        As in :func:`databases`.
-    """
-    return {who: one["grants"] for who, one in _summaries(host, flavour, socket).items()}
+def grants(host: Host, flavour: str = "mariadb", socket: str = SOCKET) -> dict[str, dict[str, list[str]]]:
+    """Return each account's privileges on whole databases."""
+    return {account: summary["grants"] for account, summary in summaries(host, flavour, socket).items()}
 
 
 @remote("dbcontent.access")
-def access(host: Host, apply: bool = False, close: str | Sequence[str] = ()) -> dict[str, Any]:
-    """Compare the running server with this minion's pillar. ``salt-run hadb.accounts`` calls it on the active node.
+def access(host: Host, apply: bool = False, close: str | Sequence[str] = ()) -> db_audit.Report:
+    """Compare the server with the pillar; with ``apply``, give it the pillar's databases and access.
 
-    apply
-        Give the server the pillar's databases and access.
     close
-        Accounts whose access may be closed although it is in use; several as a list, or with commas.
-
-    Returns ``accounts``, with what each may do, and the ``changes`` that were or would be made. ``failures`` says what
-    was or would be left undone. ``warnings`` has the access that no run closes.
+        Accounts whose access may be closed although it is in use.
     """
     faults = host.faults()
     if faults:
         raise Refused("\n".join(faults))
     document = host.document()
-    database, run_all = document["database"], host.run_all
-    server = db_contents.Server(run_all, database["socket"], database["flavour"])
-    if not db_client.ping(run_all, server.socket):
+    server = _running_server(host, document)
+    if not server:
         raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
-    target = pillar_access.wanted(database, host.pillar)
-    found: list[Finding] = []
+    target = pillar_access.wanted(document["database"], host.pillar)
+    warnings: list[Finding] = []
     if close:
-        facts = server.read()[1]
+        _, facts = server.read()
         target = pillar_access.closing(target, close, facts.accounts)
-        found += db_audit.spared(facts, target)
-    done = server.converge(database["datadir"], target, test=not apply)
+        warnings += db_audit.spared(facts, target)
+    result = server.converge(document["database"]["datadir"], target, test=not apply)
+    # Read again: where a change has failed half-way, the last survey is from before it.
     survey = server.survey(target)
-    found += server.findings(survey, [vip["address"] for vip in document["vips"].values()])
+    warnings += server.findings(survey, _vip_addresses(document))
     return {
         "accounts": db_audit.listing(survey.facts.accounts, target),
-        "changes": done["changes"],
-        "failures": [] if done["result"] is not False else done["comment"].split("\n"),
-        "warnings": list(map(str, found)),
+        "changes": result["changes"],
+        "failures": result["comment"].split("\n") if result["result"] is False else [],
+        "warnings": list(map(str, warnings)),
     }
 
 
-def _summaries(host: Host, flavour: str, socket: str) -> dict[str, dict[str, Any]]:
-    found = db_contents.accounts(host.run_all, socket, flavour)
-    return {str(one): db_accounts.summary(one) for one in found if one.methods}
+def findings(host: Host) -> list[db_audit.Fault]:
+    """Return where access is not as the pillar says; nothing on a node without a running server.
+
+    Where the pillar has an administrator, it also rehearses what a deployment tool does with that account.
+    """
+    document = host.document()
+    server = _running_server(host, document)
+    if not server:
+        return []
+    survey = server.survey(pillar_access.wanted(document["database"], host.pillar))
+    found = [
+        *survey.access.held_back,
+        *db_audit.undone(survey.access.changes),
+        *server.findings(survey, _vip_addresses(document)),
+    ]
+    rehearsed = list(server.rehearsal()) if survey.target.has_admin else []
+    return db_audit.faults(found, rehearsed, db_config.wanted(document))
+
+
+def _running_server(host: Host, document: Document) -> db_contents.Server | None:
+    socket, flavour = document["database"]["socket"], document["database"]["flavour"]
+    return db_contents.Server(host.run_all, socket, flavour) if db_client.ping(host.run_all, socket) else None
+
+
+def _vip_addresses(document: Document) -> list[str]:
+    return [vip["address"] for vip in document["vips"].values()]

@@ -21,7 +21,6 @@ from hadb_core.ops import (
     fencing_facts,
     readiness,
     sbd,
-    server_node,
     server_tls,
     server_trial,
     storage_facts,
@@ -199,7 +198,7 @@ _READERS: dict[str, Callable[[Host, Document], Facts]] = {
     "backup": lambda host, settings: {"backup": _backup(host, settings)},
     "bmc": lambda host, settings: {"bmc": fencing_facts.access(host, settings)},
     "certificates": lambda host, settings: {
-        "certificates": server_node.certificates(host, settings["database"]["config_file"])
+        "certificates": server_tls.certificates(settings["database"]["config_file"])
     },
     "cipher_zero": lambda host, settings: {"cipher_zero": fencing_facts.cipher_zero(host, settings)},
     "clients": lambda host, settings: {"clients": _logins(host, settings)},

@@ -1,100 +1,77 @@
-"""What a running server takes without a restart: settings, the upgrade of its system tables, and a drain before its stop."""
+"""What a running server takes without a restart: settings, the upgrade of its tables, a drain before its stop."""
 
 from __future__ import annotations
-
-from typing import Any
 
 from hadb_core import secret_values
 from hadb_core.database import db_pending
 from hadb_core.effects import db_client, db_drain
 from hadb_core.errors import CommandFailed, NotProven, Refused
+from hadb_core.findings import is_error
 from hadb_core.host import Host, remote
 from hadb_core.ops import server
-from hadb_core.process import run
-
-CONFIG = "/etc/hadb/my.cnf"
-SOCKET = "/run/mysqld/mysqld.sock"
 
 
 @remote("dbinstance.settle")
 def settle(
-    host: Host, config: str = CONFIG, socket: str = SOCKET, flavour: str = "mariadb", test: bool = False
-) -> dict[str, Any]:
-    """Apply those settings of the option file that need no restart of the server.
-
-    config, socket, flavour
-        As for ``pending``.
-    test
-        Dry run: only say what would be done.
-
-    Returns ``{"done": {name: {"file", "in_force"}}, "left": {name: {"file", "in_force"}}}``: what is left waits for the
-    server's next start. ``adjusted`` has those that the server has cut or rounded: no start changes that.
-    Raises an error where no server runs.
-    """
+    host: Host,
+    config: str = server.CONFIG,
+    socket: str = server.SOCKET,
+    flavour: str = "mariadb",
+    test: bool = False,
+) -> db_pending.Settled:
+    """Apply those settings of the option file that need no restart. Raises Refused where no server runs."""
     waiting = server.pending(host, config, socket, flavour)
-    if "error" in waiting:
+    if is_error(waiting):
         raise Refused(waiting["error"], "`salt-run hadb.pending` finds the node")
     if test:
         return {"would": waiting}
-    taken = [name for name, value in waiting.items() if _taken(host, name, value["file"], socket)]
-    gone = {name for name in taken if waiting[name]["file"] == db_pending.REMOVED}
-    db_client.note_online(socket, sorted({*db_client.set_online(socket), *taken} - gone))
+    accepted = [name for name, value in waiting.items() if _set_global(host, name, value["file"], socket)]
+    reset = {name for name in accepted if waiting[name]["file"] == db_pending.REMOVED}
+    db_client.note_online(socket, sorted({*db_client.set_online(socket), *accepted} - reset))
     after = server.pending(host, config, socket, flavour)
     # A variable may have two names: what went back to its default under one may be in the file under the other.
-    if gone and after.keys() - waiting.keys():
+    if reset and after.keys() - waiting.keys():
         settle(host, config, socket, flavour)
+    differing = {} if is_error(after) else after
     return {
-        "done": {name: waiting[name] for name in taken if name not in after},
-        "left": {name: value for name, value in waiting.items() if name not in taken},
-        "adjusted": {name: after[name] for name in taken if name in after},
+        "done": {name: waiting[name] for name in accepted if name not in differing},
+        "left": {name: value for name, value in waiting.items() if name not in accepted},
+        "adjusted": {name: differing[name] for name in accepted if name in differing},
     }
 
 
 @remote("dbinstance.upgrade")
-def upgrade(host: Host, socket: str = SOCKET, test: bool = False) -> bool:
-    """Finish a major upgrade of MariaDB with ``mariadb-upgrade``, and return whether that was due.
-
-    socket
-        The server's local socket. MySQL upgrades its tables by itself.
-    test
-        Dry run: only return whether it is due.
-    """
+def upgrade(host: Host, socket: str = server.SOCKET, test: bool = False) -> bool:
+    """Run ``mariadb-upgrade`` if it is due, and return whether it was."""
     before = server.health(host, socket)
     if not before["ok"]:
         raise Refused(f"no server answers on this node: {before['error']}", "`salt-run hadb.status` finds it")
     if before["upgrade_due"] and not test:
-        tool = ["mariadb-upgrade", "--no-defaults", "--user=root", f"--socket={socket}"]
-        said = run(host.run_all, tool, timeout=None).out
+        output = host.run(
+            "mariadb-upgrade", "--no-defaults", "--user=root", f"--socket={socket}", timeout=None
+        ).out
         if server.health(host, socket).get("upgrade_due", True):
             raise NotProven(
-                "mariadb-upgrade has run", said[-500:], "run `mariadb-upgrade --force` on this node"
+                "mariadb-upgrade has run", output[-500:], "run `mariadb-upgrade --force` on this node"
             )
-    return bool(before["upgrade_due"])
+    return before["upgrade_due"]
 
 
 @remote("dbinstance.drain")
-def drain(host: Host, socket: str = SOCKET, test: bool = False) -> None:
-    """Prepare the server for a short stop: refuse while a long transaction runs, and flush its dirty pages.
-
-    socket
-        The server's local socket. Where no server answers there is nothing to do.
-    test
-        Dry run: only refuse.
-
-    Clients work on meanwhile. ``salt-run hadb.switchover`` calls it.
-    """
-    run_all = host.run_all
+def drain(host: Host, socket: str = server.SOCKET, test: bool = False) -> None:
+    """Refuse while a long transaction runs; otherwise flush the dirty pages, so that a stop is short."""
     try:
-        sessions = db_drain.long_running(run_all, socket)
+        sessions = db_drain.long_running(host.run_all, socket)
     except (CommandFailed, Refused):
         # A server in trouble must still be movable.
         return
     db_drain.refuse_busy(sessions)
     if not test:
-        db_drain.flush(run_all, socket)
+        db_drain.flush(host.run_all, socket)
 
 
-def _taken(host: Host, name: str, value: str, socket: str) -> bool:
+def _set_global(host: Host, name: str, value: str, socket: str) -> bool:
+    """Give the running server a setting, and return whether it has accepted it."""
     # In a statement a secret would reach the server's logs, so it waits for the next start.
     if value == secret_values.HIDDEN:
         return False
