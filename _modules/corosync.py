@@ -1,13 +1,11 @@
-"""Read and change what Corosync needs on this node: its file and its key.
+"""Read, check and compare this node's corosync.conf, fingerprint its key, and ask the Corosync that runs.
 
-The running Corosync (``running``, ``status``, ``pending``, ``reload``, ...) has the same name for Salt and is
-in ``corosync_daemon.py``. Nothing in either starts or stops Corosync.
+No function starts or stops Corosync.
 """
 
-from typing import Any
-
 from hadb_core import arguments
-from hadb_core.ops import corosync, corosync_files
+from hadb_core.corosync import corosync_conf, corosync_plan, corosync_runtime
+from hadb_core.ops import corosync, corosync_config, corosync_key, corosync_program
 from hadb_minion import host
 
 __virtualname__ = "corosync"
@@ -17,7 +15,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def configuration(path: str = corosync_files.CONFIGURATION) -> str | None:
+def configuration(path: str = corosync_config.PATH) -> str | None:
     """Return the text of corosync.conf, ``None`` when there is no such file.
 
     path
@@ -29,10 +27,10 @@ def configuration(path: str = corosync_files.CONFIGURATION) -> str | None:
 
         salt 'db*' corosync.configuration
     """
-    return corosync_files.configuration(host(globals()), path)
+    return corosync_config.configuration(path)
 
 
-def parse(text: str | None = None) -> list[dict[str, Any]]:
+def parse(text: str | None = None) -> list[corosync_conf.Line]:
     """Return a corosync.conf as plain data: every line in its order, comments and repeated sections too.
 
     text
@@ -48,10 +46,10 @@ def parse(text: str | None = None) -> list[dict[str, Any]]:
 
         salt db1 corosync.parse
     """
-    return corosync_files.parse(host(globals()), text)
+    return corosync_config.parse(text)
 
 
-def render(items: list[dict[str, Any]]) -> str:
+def render(items: list[corosync_conf.Line]) -> str:
     """Return the text of a corosync.conf made from plain data; nothing is written.
 
     items
@@ -65,10 +63,10 @@ def render(items: list[dict[str, Any]]) -> str:
 
         salt db1 corosync.render '[{"section": "totem", "items": [{"key": "version", "value": 2}]}]'
     """
-    return corosync_files.render(host(globals()), items)
+    return corosync_config.render(items)
 
 
-def diff(new: str, old: str | None = None) -> dict[str, Any]:
+def diff(new: str, old: str | None = None) -> corosync_plan.Difference:
     """Return how two corosync.conf files differ, and what each change needs to take effect.
 
     new
@@ -88,7 +86,7 @@ def diff(new: str, old: str | None = None) -> dict[str, Any]:
 
         salt db1 corosync.diff "$(cat corosync.conf.new)"
     """
-    return corosync_files.diff(host(globals()), new, old)
+    return corosync_config.diff(new, old)
 
 
 def validate(text: str | None = None) -> list[str]:
@@ -106,7 +104,7 @@ def validate(text: str | None = None) -> list[str]:
 
         salt 'db*' corosync.validate
     """
-    return corosync_files.validate(host(globals()), text)
+    return corosync_config.validate(host(globals()), text)
 
 
 def check(text: str) -> None:
@@ -124,7 +122,7 @@ def check(text: str) -> None:
 
         salt db1 corosync.check "$(cat corosync.conf)"
     """
-    corosync_files.check(host(globals()), text)
+    corosync_config.check(host(globals()), text)
 
 
 def authkey_fingerprint() -> str | None:
@@ -136,7 +134,7 @@ def authkey_fingerprint() -> str | None:
 
         salt 'db*' corosync.authkey_fingerprint
     """
-    return corosync_files.authkey_fingerprint(host(globals()))
+    return corosync_key.authkey_fingerprint(host(globals()))
 
 
 def authkey_generate() -> str:
@@ -150,7 +148,7 @@ def authkey_generate() -> str:
 
         salt db1 corosync.authkey_generate
     """
-    return corosync_files.authkey_generate(host(globals()))
+    return corosync_key.authkey_generate(host(globals()))
 
 
 def authkey_new(recipients: dict[str, str]) -> dict[str, str]:
@@ -165,7 +163,7 @@ def authkey_new(recipients: dict[str, str]) -> dict[str, str]:
 
         salt db1 corosync.authkey_new "{db2: '$(cat db2.pub)'}"
     """
-    return corosync_files.authkey_new(host(globals()), recipients)
+    return corosync_key.authkey_new(host(globals()), recipients)
 
 
 def minion_public_key() -> str:
@@ -177,7 +175,7 @@ def minion_public_key() -> str:
 
         salt db2 corosync.minion_public_key
     """
-    return corosync_files.minion_public_key(host(globals()))
+    return corosync_key.minion_public_key(host(globals()))
 
 
 def authkey_export(recipient_pem: str) -> str:
@@ -192,7 +190,7 @@ def authkey_export(recipient_pem: str) -> str:
 
         salt db1 corosync.authkey_export "$(cat db2.pub)"
     """
-    return corosync_files.authkey_export(host(globals()), recipient_pem)
+    return corosync_key.authkey_export(host(globals()), recipient_pem)
 
 
 @arguments.checked
@@ -211,7 +209,7 @@ def authkey_import(sealed: str, replace: bool = False) -> str:
 
         salt db2 corosync.authkey_import "$SEALED"
     """
-    return corosync_files.authkey_import(host(globals()), sealed, replace)
+    return corosync_key.authkey_import(host(globals()), sealed, replace)
 
 
 def running() -> bool:
@@ -226,10 +224,10 @@ def running() -> bool:
 
         salt 'db*' corosync.running
     """
-    return corosync.running(host(globals()))
+    return corosync_program.running(host(globals()))
 
 
-def pending() -> dict[str, Any]:
+def pending() -> corosync_runtime.Pending:
     """Return what the file says and the running Corosync does not do yet.
 
     ``{"running": True, "version": "3.1.9", "file": "<sha256>", "impact": "none" | "reload" | "restart", "changes":
@@ -260,7 +258,7 @@ def reload() -> None:
     corosync.reload(host(globals()))
 
 
-def membership() -> dict[str, Any]:
+def membership() -> corosync_runtime.Membership:
     """Return who is in the cluster and over which links, as this node sees it.
 
     ``{"running": False}`` when Corosync does not run, else see
@@ -275,7 +273,7 @@ def membership() -> dict[str, Any]:
     return corosync.membership(host(globals()))
 
 
-def status() -> dict[str, Any]:
+def status() -> corosync_runtime.Status:
     """Return everything that Corosync says about itself: who is in the cluster, links, ring and quorum.
 
     ``{"running": False}`` when Corosync does not run, else what ``membership`` returns and ``ring_id``, ``votes``

@@ -5,16 +5,16 @@ Where ``hadb:fencing`` says Redfish, power and identity are asked over Redfish; 
 No password is ever on a command line: it comes from the pillar and goes to ipmitool in a file
 that only root can read.
 
-Every function takes the address of a BMC as in ``hadb:nodes:*:bmc:address`` of the pillar and finds
+A Redfish BMC is recognised by its key or by a CA. One with another key gets no password, and is not believed.
+
+A function that asks a BMC takes its address as in ``hadb:nodes:*:bmc:address`` of the pillar and finds
 the account there. It raises :class:`~hadb_core.errors.CommandFailed` when the BMC does not answer or
 refuses the account, :class:`~hadb_core.errors.Unreadable` when the answer is not understood, and
 :class:`~hadb_core.errors.Refused` when the pillar has no such BMC.
 """
 
-from typing import Any
-
 from hadb_core import arguments
-from hadb_core.fencing import ipmi_passwords
+from hadb_core.fencing import bmc_keys, ipmi_access, ipmi_answers, ipmi_passwords
 from hadb_core.ops import bmc, bmc_passwords, bmc_trust
 from hadb_minion import host
 
@@ -42,7 +42,7 @@ def power_status(address: str) -> str:
 
 def login(
     address: str, password: str = "password", directory: str = ipmi_passwords.DIRECTORY
-) -> dict[str, Any]:
+) -> ipmi_access.Login:
     """Try to log in and return what came of it; nothing is raised when the BMC refuses or does not answer.
 
     ``{"power": "on", "cause": "", "reason": "", "remedy": ""}``. Without a login ``power`` is None, ``reason`` and
@@ -118,6 +118,7 @@ def mc_info(address: str) -> dict[str, str]:
     return bmc.mc_info(host(globals()), address)
 
 
+@arguments.checked
 def lan(address: str, channel: int = 1) -> dict[str, str]:
     """Return the BMC's LAN settings: address, VLAN, cipher suites and their privilege levels.
 
@@ -150,7 +151,7 @@ def sel(address: str) -> list[str]:
     return bmc.sel(host(globals()), address)
 
 
-def identity(address: str) -> dict[str, Any]:
+def identity(address: str) -> ipmi_answers.Identity:
     """Return whether this BMC is the one of **this** machine, by the identity that both have.
 
     ``{"guid": ..., "own_uuid": ..., "is_own": "same" | "different" | "unknown"}``; unknown where
@@ -168,7 +169,8 @@ def identity(address: str) -> dict[str, Any]:
     return bmc.identity(host(globals()), address)
 
 
-def users(address: str, channel: int = 1) -> list[dict[str, Any]]:
+@arguments.checked
+def users(address: str, channel: int = 1) -> list[ipmi_answers.User]:
     """Return the BMC's accounts: ``[{"id", "name", "callin", "link_auth", "messaging", "privilege"}]``.
 
     ``messaging`` is whether the account may log in over IPMI. Slots without a name that may not are left out;
@@ -209,7 +211,8 @@ def cipher_zero_refused(address: str) -> bool:
     return bmc.cipher_zero_refused(host(globals()), address)
 
 
-def change_password(address: str, channel: int = 1) -> dict[str, Any]:
+@arguments.checked
+def change_password(address: str, channel: int = 1) -> ipmi_passwords.PasswordChange:
     """Give the account that the pillar names another password, prove it by a login, or put the old one back.
 
     The old password is ``hadb:nodes:NODE:bmc:password``, the new one ``...:bmc:new_password``. Needs
@@ -238,7 +241,7 @@ def change_password(address: str, channel: int = 1) -> dict[str, Any]:
     return bmc.change_password(host(globals()), address, channel)
 
 
-def access(address: str) -> dict[str, Any]:
+def access(address: str) -> ipmi_access.Access:
     """Return whether this node could fence the machine of a BMC, and everything that would prevent it.
 
     It logs in as the fence agent does, with the password in this node's file; without a file, with the pillar's.
@@ -285,7 +288,7 @@ def known_keys() -> dict[str, str]:
 
 
 @arguments.checked
-def accept_key(node: str, fingerprint: str | None = None, test: bool = False) -> dict[str, str]:
+def accept_key(node: str, fingerprint: str | None = None, test: bool = False) -> bmc_keys.KeyChange:
     """Recognise a Redfish BMC by a new key, as ``salt-run hadb.rotate bmc=NODE`` does from the master.
 
     The BMC has to show that key, let the account in, and pass the checks of its identity. The key of this node's own

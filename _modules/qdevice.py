@@ -3,8 +3,7 @@
 Each node makes its own key. Only requests and certificates travel.
 """
 
-from typing import Any
-
+from hadb_core import arguments
 from hadb_core.corosync import quorum
 from hadb_core.ops import qdevice
 from hadb_minion import host
@@ -16,7 +15,8 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def status(cluster_name: str, address: str, port: int = quorum.PORT) -> dict[str, Any]:
+@arguments.checked
+def status(cluster_name: str, address: str, port: int = quorum.PORT) -> quorum.DeviceStatus:
     """Return how this node stands with a quorum device.
 
     cluster_name, address, port

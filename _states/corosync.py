@@ -1,14 +1,17 @@
 """Ensure what Corosync needs. No state here starts, stops or restarts Corosync."""
 
+from functools import partial
 from typing import Any
 
 from hadb_core.corosync import corosync_authkey, corosync_plan, corosync_wanted, quorum
 from hadb_core.errors import HadbError, Refused
-from hadb_core.ops import corosync, corosync_files
+from hadb_core.ops import corosync, corosync_config, corosync_key, corosync_program, qdevice
 from hadb_core.orch import remote
-from hadb_core.outcome import carry_out, converge
+from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.plan import Plan
+from hadb_core.settings import QuorumDevice
 from hadb_minion import host
+from hadb_remote import Master, master_of
 
 __virtualname__ = "corosync"
 
@@ -19,7 +22,7 @@ def __virtual__() -> str:
 
 def configured(
     name: str, cluster_name: str, nodes: dict[str, list[str]], settings: dict[str, Any]
-) -> dict[str, Any]:
+) -> StateResult:
     """Ensure that this node's corosync.conf is the one that follows from the pillar.
 
     name
@@ -37,22 +40,23 @@ def configured(
             - nodes: {db1: [172.16.1.1, 172.16.2.1], db2: [172.16.1.2, 172.16.2.2]}
             - settings: {port: 5405, token: 3000, crypto_cipher: aes256, crypto_hash: sha256}
     """
+    here = host(globals())
 
     def plan() -> Plan:
         wanted = corosync_wanted.wanted(cluster_name, nodes, settings)
-        text, running = corosync_files.configuration(host(globals()), name), corosync.running(host(globals()))
+        text, running = corosync_config.configuration(name), corosync_program.running(here)
         return corosync_plan.plan(text, wanted, name, running=running)
 
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "corosync", steps),
+        apply=partial(carry_out, here, corosync_config),
         test=__opts__["test"],
         done=f"{name} is as wanted",
     )
 
 
-def authkey_present(name: str, pillar_key: str = "hadb:corosync:authkey") -> dict[str, Any]:
+def authkey_present(name: str, pillar_key: str = "hadb:corosync:authkey") -> StateResult:
     """Ensure that this node's key is the pillar's, if the pillar has one, and is readable by root only.
 
     name
@@ -68,22 +72,23 @@ def authkey_present(name: str, pillar_key: str = "hadb:corosync:authkey") -> dic
           corosync.authkey_present:
             - pillar_key: hadb:corosync:authkey
     """
+    here = host(globals())
 
     def plan() -> Plan:
-        want = corosync_files.authkey_pillar_fingerprint(host(globals()), pillar_key)
-        have, running = corosync_files.authkey(host(globals())), corosync.running(host(globals()))
+        want = corosync_key.authkey_pillar_fingerprint(here, pillar_key)
+        have, running = corosync_key.authkey(), corosync_program.running(here)
         return corosync_authkey.plan_node(have, want, pillar_key, running=running)
 
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(__salt__, "corosync", steps),
+        apply=partial(carry_out, here, corosync_key),
         test=__opts__["test"],
         done="The Corosync key is as wanted",
     )
 
 
-def authkey_agreed(name: str, nodes: dict[str, str], bootstrap: str) -> dict[str, Any]:
+def authkey_agreed(name: str, nodes: dict[str, str], bootstrap: str) -> StateResult:
     """Ensure that all nodes have the same Corosync key. Runs **on the master**, in an orchestration.
 
     name
@@ -111,18 +116,19 @@ def authkey_agreed(name: str, nodes: dict[str, str], bootstrap: str) -> dict[str
             "changes": {},
             "comment": f"bootstrap {bootstrap!r} is not one of the nodes",
         }
+    master = master_of(globals())
 
     def plan() -> Plan:
-        found = remote.answers(__salt__, nodes, "corosync.authkey_fingerprint")
+        found = master.on(nodes, corosync_key.authkey_fingerprint)()
         return corosync_authkey.plan_agreement(found, bootstrap)
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             if step.do == "generate":
                 node = step.args["node"]
-                remote.answers(__salt__, {node: nodes[node]}, "corosync.authkey_generate")
+                master.on({node: nodes[node]}, corosync_key.authkey_generate)()
             else:
-                _copy_key(nodes, step.args["source"], step.args["target"])
+                _copy_key(master, nodes, step.args["source"], step.args["target"])
 
     return converge(
         name,
@@ -133,7 +139,7 @@ def authkey_agreed(name: str, nodes: dict[str, str], bootstrap: str) -> dict[str
     )
 
 
-def loaded(name: str, nodes: dict[str, str]) -> dict[str, Any]:
+def loaded(name: str, nodes: dict[str, str]) -> StateResult:
     """Ensure that the running Corosync does what its file says. Runs **on the master**, in an orchestration.
 
     name
@@ -151,25 +157,22 @@ def loaded(name: str, nodes: dict[str, str]) -> dict[str, Any]:
           corosync.loaded:
             - nodes: {db1: db1.example.org, db2: db2.example.org}
     """
+    master = master_of(globals())
 
     def plan() -> Plan:
-        return corosync_plan.plan_reload(remote.answers(__salt__, nodes, "corosync.pending"))
+        return corosync_plan.plan_reload(master.on(nodes, corosync.pending)())
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             node = step.args["node"]
-            remote.answers(
-                __salt__, {node: nodes[node]}, "corosync.reload" if step.do == "reload" else "qdevice.follow"
-            )
+            master.on({node: nodes[node]}, corosync.reload if step.do == "reload" else qdevice.follow)()
 
     return converge(
         name, plan=plan, apply=apply, test=__opts__["test"], done="Corosync does what its file says"
     )
 
 
-def device_ready(
-    name: str, nodes: dict[str, str], cluster_name: str, device: dict[str, Any]
-) -> dict[str, Any]:
+def device_ready(name: str, nodes: dict[str, str], cluster_name: str, device: QuorumDevice) -> StateResult:
     """Ensure that the quorum device runs and that both nodes have a certificate of its CA. Runs **on the master**, in an orchestration.
 
     nodes
@@ -187,48 +190,41 @@ def device_ready(
             - cluster_name: nova-db
             - device: {address: 10.20.0.30, minion: witness}
     """
-    minion = device.get("minion", "")
+    master, minion, port = master_of(globals()), device.get("minion", ""), device.get("port", quorum.PORT)
     third = {remote.DEVICE: minion}
 
+    def authority() -> str:
+        return master.on(third, qdevice.authority)()[remote.DEVICE]
+
     def plan() -> Plan:
-        found = remote.answers(
-            __salt__,
-            nodes,
-            "qdevice.status",
-            [cluster_name, device["address"], device.get("port", quorum.PORT)],
-        )
-        if all(one["connected"] for one in found.values()):
+        statuses = master.on(nodes, qdevice.status)(cluster_name, device["address"], port)
+        if all(status["connected"] for status in statuses.values()):
             return Plan()
-        lacking = __salt__["hadb_master.prepare"](third)["findings"] if minion else []
-        if lacking and not all(one["ca"] for one in found.values()):
-            raise HadbError("\n".join(lacking))
-        ca = (
-            remote.answers(__salt__, third, "qdevice.authority")[remote.DEVICE]
-            if minion and not lacking
-            else None
-        )
-        return quorum.plan(device, found, ca)
+        obstacles = master.prepare(third).findings if minion else []
+        if obstacles and not all(status["ca"] for status in statuses.values()):
+            raise HadbError("\n".join(obstacles))
+        return quorum.plan(device, statuses, authority() if minion and not obstacles else None)
+
+    def certify(node: str) -> None:
+        ca, target = authority(), {node: nodes[node]}
+        if not ca:
+            raise Refused(f"corosync-qnetd on {minion} has no CA", "there: `corosync-qnetd-certutil -i`")
+        request = master.on(target, qdevice.request)(cluster_name, ca)[node]
+        certificate = master.on(third, qdevice.sign)(cluster_name, request)[remote.DEVICE]
+        master.on(target, qdevice.accept)(certificate)
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             if step.do == "serve":
-                saltenv = __salt__["hadb.this_run"]().get("saltenv", "base")
-                remote.answers(
-                    __salt__, third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=False, test=False
-                )
-                continue
-            node = {step.args["node"]: nodes[step.args["node"]]}
-            ca = remote.answers(__salt__, third, "qdevice.authority")[remote.DEVICE]
-            if not ca:
-                raise Refused(f"corosync-qnetd on {minion} has no CA", "there: `corosync-qnetd-certutil -i`")
-            (asked,) = remote.answers(__salt__, node, "qdevice.request", [cluster_name, ca]).values()
-            (signed,) = remote.answers(__salt__, third, "qdevice.sign", [cluster_name, asked]).values()
-            remote.answers(__salt__, node, "qdevice.accept", [signed])
-        silent = [step.path for step in plan().steps if step.do == "serve"]
-        if silent:
+                saltenv = master.run_options().get("saltenv", "base")
+                master.answers(third, "state.sls", ["hadb.qnetd"], saltenv=saltenv, queue=False, test=False)
+            else:
+                certify(step.args["node"])
+        unreachable = [step.path for step in plan().steps if step.do == "serve"]
+        if unreachable:
             raise Refused(
-                f"{silent[0]} runs, but the nodes cannot reach it at {device['address']}",
-                f"correct {quorum.WHERE}:address, or open TCP port {device.get('port', quorum.PORT)} there",
+                f"{unreachable[0]} runs, but the nodes cannot reach it at {device['address']}",
+                f"correct {quorum.WHERE}:address, or open TCP port {port} there",
             )
 
     return converge(
@@ -236,7 +232,8 @@ def device_ready(
     )
 
 
-def _copy_key(nodes: dict[str, str], source: str, target: str) -> None:
-    recipient = remote.answers(__salt__, {target: nodes[target]}, "corosync.minion_public_key")[target]
-    sealed = remote.answers(__salt__, {source: nodes[source]}, "corosync.authkey_export", [recipient])[source]
-    remote.answers(__salt__, {target: nodes[target]}, "corosync.authkey_import", [sealed])
+def _copy_key(master: Master, nodes: dict[str, str], source: str, target: str) -> None:
+    giver, taker = {source: nodes[source]}, {target: nodes[target]}
+    recipient = master.on(taker, corosync_key.minion_public_key)()[target]
+    sealed = master.on(giver, corosync_key.authkey_export)(recipient)[source]
+    master.on(taker, corosync_key.authkey_import)(sealed)

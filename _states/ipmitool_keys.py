@@ -1,16 +1,14 @@
 """Ensure that the nodes recognise their Redfish BMCs."""
 
-import functools
 import socket
-from typing import Any
 
-from hadb_core.effects import known_bmcs, redfish
+from hadb_core.effects import known_bmcs
 from hadb_core.fencing import bmc_keys
-from hadb_core.ops import bmc as bmc_ops
-from hadb_core.orch import remote
-from hadb_core.outcome import converge
+from hadb_core.ops import bmc_trust
+from hadb_core.outcome import StateResult, converge
 from hadb_core.plan import Plan
 from hadb_minion import host
+from hadb_remote import master_of
 
 __virtualname__ = "ipmitool"
 
@@ -19,7 +17,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def recognised(name: str) -> dict[str, Any]:
+def recognised(name: str) -> StateResult:
     """Ensure that this node recognises its peer's Redfish BMC, by the pillar's ``bmc:ca`` or else by its key.
 
     name
@@ -34,10 +32,11 @@ def recognised(name: str) -> dict[str, Any]:
         hadb Redfish BMCs are recognised:
           ipmitool.recognised: []
     """
+    here = host(globals())
 
     def plan() -> Plan:
         bmcs = {
-            node: one["bmc"] for node, one in host(globals()).document()["nodes"].items() if "bmc" in one
+            node: settings["bmc"] for node, settings in here.document()["nodes"].items() if "bmc" in settings
         }
         wanted = {
             node: bmc_keys.Known(bmc["address"], known_bmcs.authority(node, bmc))
@@ -48,7 +47,7 @@ def recognised(name: str) -> dict[str, Any]:
     def apply(steps: Plan) -> None:
         for do, args in steps.calls():
             if do == "admit":
-                _admit(**args)
+                bmc_trust.admit(here, **args)
             elif do == "record":
                 known_bmcs.record(**args)
             else:
@@ -57,14 +56,7 @@ def recognised(name: str) -> dict[str, Any]:
     return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="The peer's BMC is recognised")
 
 
-def _admit(node: str, address: str, trust: str) -> None:
-    # Where the pillar gives up a CA, that CA vouches for the key which takes its place.
-    former = known_bmcs.read().get(node)
-    trust = trust or redfish.key(node, address, former.trust if former else "")
-    known_bmcs.admit(functools.partial(bmc_ops.access, host(globals())), node, address, trust)
-
-
-def keys_shared(name: str, nodes: dict[str, str]) -> dict[str, Any]:
+def keys_shared(name: str, nodes: dict[str, str]) -> StateResult:
     """Ensure that both nodes know the keys that one of them knows. Runs **on the master**, in an orchestration.
 
     name
@@ -80,18 +72,16 @@ def keys_shared(name: str, nodes: dict[str, str]) -> dict[str, Any]:
           ipmitool.keys_shared:
             - nodes: {db1: db1.example.org, db2: db2.example.org}
     """
+    master = master_of(globals())
 
     def plan() -> Plan:
-        with_ca = {
-            node for node, one in host(globals()).document()["nodes"].items() if "ca" in one.get("bmc", {})
-        }
-        return bmc_keys.plan_sharing(remote.answers(__salt__, nodes, "ipmitool.known_keys"), with_ca)
+        in_pillar = master.document()["nodes"]
+        with_ca = {node for node, settings in in_pillar.items() if "ca" in settings.get("bmc", {})}
+        return bmc_keys.plan_sharing(master.on(nodes, bmc_trust.known_keys)(), with_ca)
 
     def apply(steps: Plan) -> None:
         for step in steps.steps:
             node = step.args["node"]
-            remote.answers(
-                __salt__, {node: nodes[node]}, "ipmitool.accept_key", [step.args["owner"], step.new]
-            )
+            master.on({node: nodes[node]}, bmc_trust.accept_key)(step.args["owner"], step.new)
 
     return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="Both nodes know the same keys")

@@ -6,7 +6,7 @@ from typing import Any
 import hadb_handshake
 from hadb_core import VERSION, resources
 from hadb_core.findings import is_error
-from hadb_core.ops import corosync, corosync_files, facts
+from hadb_core.ops import corosync, corosync_key, facts
 from hadb_core.orch import due, remote
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
@@ -48,7 +48,7 @@ def _look(dunders: Mapping[str, Any], pillar: dict[str, Any] | None, saltenv: st
     found: due.Look = {
         "release": VERSION,
         "facts": known,
-        "key_fingerprint": corosync_files.authkey_fingerprint(here),
+        "key_fingerprint": corosync_key.authkey_fingerprint(here),
         "corosync_pending": corosync.pending(here),
     }
     # The SLS files of another environment may hold anything.

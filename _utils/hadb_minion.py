@@ -71,6 +71,7 @@ class Minion:
             minion_id=self.opts.get("id", ""),
             master_address=str(self.opts.get("master_ip", "")),
             salt_version=salt.version.__version__,
+            pki_dir=self.opts.get("pki_dir", ""),
             grains=self._grains,
             document=self.document,
             faults=self.faults,

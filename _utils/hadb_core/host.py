@@ -7,13 +7,16 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, ParamSpec, Protocol, TypedDict, TypeVar, cast
 
 from hadb_core import process
-from hadb_core.errors import Refused
+from hadb_core.errors import CommandFailed, Refused
 
 if TYPE_CHECKING:
     from hadb_core.settings import Document
 
 _Arguments = ParamSpec("_Arguments")
 _Result = TypeVar("_Result", covariant=True)
+
+# The exit code of a shell that does not find a program.
+NOT_INSTALLED = 127
 
 
 class Job(TypedDict):
@@ -36,6 +39,8 @@ class Host:
         Runs a program, see :func:`hadb_core.process.run`.
     find
         Returns the path of a program, None where it is not installed.
+    pki_dir
+        Where the minion has its own key.
     document
         Returns the merged pillar without its secrets.
     faults
@@ -55,6 +60,7 @@ class Host:
     run_all: process.RunAll = process.bounded
     find: Callable[[str], str | None] = process.find
     minion_id: str = ""
+    pki_dir: str = ""
     master_address: str = ""
     salt_version: str = ""
     grains: Mapping[str, Any] = field(default_factory=dict)
@@ -79,6 +85,11 @@ class Host:
         return process.run(
             self.run_all, argv, stdin=stdin, answers=answers, env=env, timeout=timeout, hide=hide
         )
+
+    def require(self, *argv: str) -> None:
+        """Raise CommandFailed with the code ``NOT_INSTALLED`` unless the program of this command is there."""
+        if not self.find(argv[0]):
+            raise CommandFailed(argv, NOT_INSTALLED, err=f"{argv[0]} is not installed")
 
 
 class RemoteOperation(Protocol[_Arguments, _Result]):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused
 from hadb_core.plan import Plan, Step
@@ -15,6 +15,14 @@ PATH = "/etc/corosync/authkey"
 NEW_BYTES, LEAST_BYTES, MOST_BYTES = 256, 128, 4096
 
 MODE = 0o400
+
+
+class KeyFile(TypedDict):
+    """What may be shown of a node's key; ``root`` is whether root owns the file."""
+
+    fingerprint: str
+    mode: int
+    root: bool
 
 
 def short(fingerprint: str | None) -> str | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Invalid, Unreadable
 
@@ -94,7 +94,17 @@ def _lines(section: Section, depth: int) -> Iterator[str]:
             yield f"{indent}}}\n"
 
 
-def to_data(tree: Section) -> list[dict[str, Any]]:
+class Line(TypedDict, total=False):
+    """A line as plain data: a key with its value, a section with its items, or a comment."""
+
+    key: str
+    value: str
+    section: str
+    items: list[Line]
+    comment: str
+
+
+def to_data(tree: Section) -> list[Line]:
     """Return a file as plain lists and dictionaries, in the order of its lines.
 
     A line is ``{"key": ..., "value": ...}``, ``{"section": name, "items": [...]}`` or ``{"comment": text}``.
@@ -102,7 +112,7 @@ def to_data(tree: Section) -> list[dict[str, Any]]:
     return [_line_data(item) for item in tree.items]
 
 
-def _line_data(item: Comment | Entry | Section) -> dict[str, Any]:
+def _line_data(item: Comment | Entry | Section) -> Line:
     if isinstance(item, Comment):
         return {"comment": item.text}
     if isinstance(item, Entry):

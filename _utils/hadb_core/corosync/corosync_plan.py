@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.corosync import corosync_conf
 from hadb_core.corosync.corosync_conf import Entry, Section
@@ -69,6 +69,22 @@ class Change:
     impact: str
 
 
+class ReportedChange(TypedDict):
+    """A :class:`Change` as plain data."""
+
+    old: str | None
+    new: str | None
+    impact: str
+
+
+class Difference(TypedDict):
+    """How two files differ, see :func:`report`."""
+
+    impact: str
+    changes: dict[str, ReportedChange]
+    layout: bool
+
+
 def impact(changes: Iterable[Change]) -> str:
     """Return what all changes together need: ``none``, ``reload`` or ``restart``."""
     needs = {change.impact for change in changes}
@@ -117,7 +133,7 @@ def _twice(section: Section, path: str) -> Iterable[str]:
             yield from _twice(item, f"{path}{corosync_conf.label(item)}.")
 
 
-def report(old: Section, new: Section) -> dict[str, Any]:
+def report(old: Section, new: Section) -> Difference:
     """Return how two files differ, as plain data; the keys are those of ``corosync.diff``."""
     found = differences(old, new)
     return {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict, cast
 
 from hadb_core.corosync.corosync_conf import Section, flatten
 from hadb_core.corosync.corosync_plan import Change, compare
@@ -33,6 +33,86 @@ _DETAILS = {"mtu": "mtu", "latency": "latency_ave", "down_count": "down_count"}
 Cmap = dict[str, Any]
 
 
+class Link(TypedDict):
+    """This node's end of a link, and whether it reaches each peer."""
+
+    id: int
+    addr: str
+    peers: dict[str, bool]
+
+
+class PeerDetails(TypedDict):
+    """What libknet counts for one link to one peer."""
+
+    connected: bool
+    mtu: int
+    latency: int
+    down_count: int
+
+
+class LinkDetails(TypedDict):
+    """A :class:`Link` with libknet's counts."""
+
+    id: int
+    addr: str
+    peers: dict[str, PeerDetails]
+
+
+class _Running(TypedDict):
+    running: bool
+
+
+class _Members(_Running, total=False):
+    node_id: int
+    name: str
+    members: list[str]
+    quorate: bool
+    two_node: bool
+    wait_for_all: bool
+    waiting_for_all: bool
+
+
+class Membership(_Members, total=False):
+    """See :func:`membership`. Where Corosync does not run there is only ``running``."""
+
+    links: list[Link]
+
+
+class Status(_Members, total=False):
+    """See :func:`status`. Where Corosync does not run there is only ``running``."""
+
+    links: list[LinkDetails]
+    ring_id: str
+    votes: dict[str, int]
+    flags: list[str]
+    token_lost: int
+    version: str
+
+
+class PendingChange(TypedDict):
+    """A setting in the running Corosync and in its file; None where it is not there."""
+
+    old: str | None
+    new: str | None
+
+
+class _Pending(_Running):
+    file: str | None
+    impact: str
+    changes: dict[str, PendingChange]
+
+
+class Pending(_Pending, total=False):
+    """What ``corosync.pending`` returns."""
+
+    version: str
+    device_due: bool
+
+
+# The SHA-256 of each file, None where there is none.
+Saved = TypedDict("Saved", {"corosync.conf": str | None, "authkey": str | None})
+
+
 def parse_cmap(text: str) -> Cmap:
     """Return the map as ``{key: value}``; numbers as int or float, everything else as text.
 
@@ -51,7 +131,7 @@ def parse_cmap(text: str) -> Cmap:
     return found
 
 
-def membership(icmap: Mapping[str, Any], stats: Mapping[str, Any], *, quorate: bool) -> dict[str, Any]:
+def membership(icmap: Mapping[str, Any], stats: Mapping[str, Any], *, quorate: bool) -> Membership:
     """Return who is in the cluster and over which links, as seen by this node.
 
     icmap, stats
@@ -90,7 +170,7 @@ def membership(icmap: Mapping[str, Any], stats: Mapping[str, Any], *, quorate: b
     }
 
 
-def status(icmap: Mapping[str, Any], stats: Mapping[str, Any], told: str) -> dict[str, Any]:
+def status(icmap: Mapping[str, Any], stats: Mapping[str, Any], told: str) -> Status:
     """Return everything that Corosync knows about itself: links, ring and quorum.
 
     icmap, stats
@@ -104,7 +184,7 @@ def status(icmap: Mapping[str, Any], stats: Mapping[str, Any], told: str) -> dic
     "latency": microseconds, "down_count": n}``.
     """
     facts = _quorum(told)
-    found = membership(icmap, stats, quorate=facts["Quorate"] == "Yes")
+    found: dict[str, Any] = {**membership(icmap, stats, quorate=facts["Quorate"] == "Yes")}
     numbers = {int(node["nodeid"]): str(node.get("name", node["nodeid"])) for node in _nodes(icmap) if "nodeid" in node}
     ids = {name: number for number, name in numbers.items()}
     for link in found["links"]:
@@ -112,12 +192,13 @@ def status(icmap: Mapping[str, Any], stats: Mapping[str, Any], told: str) -> dic
             peer: {"connected": up, **_link_details(stats, ids.get(peer, peer), link["id"])}
             for peer, up in link["peers"].items()
         }
-    return found | {
+    found |= {
         "ring_id": facts["Ring ID"],
         "votes": {name.lower().replace(" votes", "").replace(" ", "_"): int(facts[name].split()[0]) for name in _VOTES},
         "flags": facts["Flags"].split(),
         "token_lost": stats.get("stats.srp.operational_token_lost", 0),
     }
+    return cast(Status, found)
 
 
 def _link_details(stats: Mapping[str, Any], node: int | str, link: int) -> dict[str, Any]:
@@ -148,9 +229,9 @@ def _nodes(icmap: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 def _links(
     mine: Mapping[str, Any], stats: Mapping[str, Any], me: int, names: Mapping[int, str]
-) -> list[dict[str, Any]]:
+) -> list[Link]:
     addresses = {int(k[4:-5]): v for k, v in mine.items() if re.fullmatch(r"ring\d_addr", k)}
-    links = [{"id": link, "addr": addresses[link], "peers": {}} for link in sorted(addresses)]
+    links: list[Link] = [{"id": link, "addr": addresses[link], "peers": {}} for link in sorted(addresses)]
     for key, value in stats.items():
         match = _LINK.fullmatch(key)
         if match and int(match.group(1)) != me:

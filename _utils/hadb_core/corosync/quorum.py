@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core import timeouts
 from hadb_core.corosync.corosync_conf import Entry, Section
@@ -15,6 +15,14 @@ PORT = 5403
 WHERE = "hadb:corosync:quorum_device"
 # A member's line of corosync-quorumtool: alive, casts its vote, name.
 _MEMBER = re.compile(r"^\s*(?:0x)?[0-9a-f]+\s+\d+\s+(NR|N?A,N?V,N?MW)\s+(\S+)", re.MULTILINE)
+
+
+class DeviceStatus(TypedDict):
+    """How a node stands with the device; ``ca`` is ``""`` unless the node has a certificate for the cluster."""
+
+    connected: bool
+    reachable: bool
+    ca: str
 
 
 def section(device: Mapping[str, Any] | None) -> Section:

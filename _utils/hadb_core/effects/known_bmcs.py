@@ -1,4 +1,4 @@
-"""The files by which this node recognises Redfish BMCs, and what has to hold before one is written.
+"""The files by which this node recognises Redfish BMCs.
 
 Each has its BMC's address as name. The first line is the node's name, the rest a fingerprint or a CA's certificates.
 ``hadb/files/redfish`` reads them.
@@ -6,8 +6,9 @@ Each has its BMC's address as name. The first line is the node's name, the rest 
 
 from __future__ import annotations
 
+import contextlib
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Iterator, Mapping
 from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
@@ -50,20 +51,14 @@ def forget(node: str) -> None:
             file.unlink()
 
 
-def admit(access: Callable[[str], Mapping[str, Any]], node: str, address: str, trust: str) -> None:
-    """Put a key or a CA on record if the BMC passes the checks of login and identity with it, or raise Refused.
-
-    access
-        ``ipmitool.access``.
-    """
+@contextlib.contextmanager
+def on_trial(node: str, trust: str) -> Iterator[None]:
+    """Let hadb's checks recognise a node's BMC by a key or a CA that is not on record, until this ends."""
     token = _ON_TRIAL.set((node, trust))
     try:
-        faults = [one for one in access(address)["faults"] if not one["warning"]]
+        yield
     finally:
         _ON_TRIAL.reset(token)
-    if faults:
-        raise Refused(faults[0]["found"], faults[0]["remedy"])
-    record(node, address, trust)
 
 
 def authority(node: str, bmc: Mapping[str, Any]) -> str:
@@ -86,8 +81,8 @@ def trust(node: str, bmc: Mapping[str, Any]) -> str:
     bmc
         What the pillar says of it.
     """
-    on_trial, tried = _ON_TRIAL.get()
-    if node == on_trial:
+    admitted, tried = _ON_TRIAL.get()
+    if node == admitted:
         return tried
     if ca := authority(node, bmc):
         return ca

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
-from typing import NamedTuple
+from typing import NamedTuple, TypedDict
 
 from hadb_core.plan import Plan, Step
 
@@ -17,6 +17,13 @@ class Known(NamedTuple):
 
     address: str
     trust: str
+
+
+class KeyChange(TypedDict):
+    """The fingerprints of the key on record and of the one that follows it."""
+
+    old: str
+    new: str
 
 
 def is_key(trust: str) -> bool:

@@ -3,11 +3,51 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.fencing import ipmi_answers, ipmi_passwords
 from hadb_core.fencing.ipmi_refusal import PASSWORD
 from hadb_core.findings import Finding, finding
+
+
+class Login(TypedDict):
+    """What came of a login. Where it failed, ``power`` is None and the rest says why."""
+
+    power: str | None
+    cause: str
+    reason: str
+    remedy: str
+
+
+class Evidence(TypedDict):
+    """What :func:`faults` decides from; it explains each key."""
+
+    login: Login
+    file: str | None
+    accepted: str
+    running: bool
+    identity: ipmi_answers.Identity | None
+    other_guid: str | None
+    local: str | None
+
+
+_AboutNode = TypedDict("_AboutNode", {"for": str}, total=False)
+
+
+class Fault(_AboutNode):
+    """A finding as plain data. One with ``for`` is about what that node could not do."""
+
+    code: str
+    found: str
+    remedy: str
+    warning: bool
+
+
+class Access(TypedDict):
+    """What ``ipmitool.access`` returns."""
+
+    power: str
+    faults: list[Fault]
 
 
 def faults(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, Any]) -> list[Finding]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import uuid
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused, Unreadable
 
@@ -19,6 +19,25 @@ _REFUSED = re.compile(r"^Error in open session response message : ", re.MULTILIN
 # UUIDs that board makers left in their firmware.
 _PLACEHOLDERS = ("03000200-0400-0500-0006-000700080009", "00020003-0004-0005-0006-000700080009")
 _PAIR = re.compile(r"^(\S[^:]*?)\s*: ?(.*?)\s*$")
+
+
+class User(TypedDict):
+    """An account of a BMC; ``messaging`` is whether it may log in over IPMI."""
+
+    id: int
+    name: str
+    callin: bool
+    link_auth: bool
+    messaging: bool
+    privilege: str
+
+
+class Identity(TypedDict):
+    """A BMC's GUID, this machine's UUID, and what :func:`same_machine` makes of them."""
+
+    guid: str
+    own_uuid: str | None
+    is_own: str
 
 
 def power(text: str) -> str:
@@ -40,12 +59,12 @@ def pairs(text: str) -> dict[str, str]:
     return found
 
 
-def users(text: str) -> list[dict[str, Any]]:
+def users(text: str) -> list[User]:
     """Return the accounts of ``-c user list`` (``2,hadb,true,false,true,OPERATOR``), unused slots left out.
 
     A name may hold commas, nothing else in a line does.
     """
-    found = []
+    found: list[User] = []
     for line in text.splitlines():
         number, _, rest = line.partition(",")
         fields = rest.rsplit(",", 4)

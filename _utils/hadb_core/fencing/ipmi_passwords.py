@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import TypedDict
 
 from hadb_core.plan import Plan, Step
 
@@ -17,6 +18,14 @@ EQUAL, ABSENT, OTHER, EXPOSED = "the pillar's password", None, "another password
 NEXT, NEXT_EXPOSED = "the pillar's new_password", "the pillar's new_password, readable by others"
 # The BMC refuses the pillar's password and takes this one.
 BETTER = "the BMC's password, which the pillar does not have"
+
+
+class PasswordChange(TypedDict):
+    """A password that a BMC has taken; ``file`` is whether this node's file has got it too."""
+
+    user_id: int
+    proven: bool
+    file: bool
 
 
 def plan(found: Mapping[str, str | None], wanted: Mapping[str, str], directory: str) -> Plan:

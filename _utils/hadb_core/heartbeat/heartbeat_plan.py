@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypedDict
 
 from hadb_core.errors import Refused
 from hadb_core.heartbeat import heartbeat_networkd
@@ -25,7 +25,41 @@ _LACP_RATE = {"slow": "0", "fast": "1"}
 _LEFT_ALONE = "configure it by hand and set hadb:heartbeat:manage to false, or give hadb another interface"
 
 
-def read_links(links: Iterable[Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
+class Link(TypedDict):
+    """An interface as the kernel has it."""
+
+    up: bool
+    master: str | None
+    addresses: list[str]
+    kind: str | None
+    options: dict[str, str]
+
+
+class Network(TypedDict):
+    """A node's interfaces and who configures them; :func:`plan` explains each key."""
+
+    manager: str
+    files: dict[str, str]
+    links: dict[str, Link]
+    default_routes: list[str]
+    declared: dict[str, str]
+    applied: dict[str, str]
+    corosync_running: bool
+    unknown: list[str]
+
+
+class _Obstacle(TypedDict):
+    found: str
+    remedy: str
+
+
+class Obstacle(_Obstacle, total=False):
+    """Why the cables cannot be configured. What a running cluster has already is only a ``warning``."""
+
+    warning: bool
+
+
+def read_links(links: Iterable[Mapping[str, Any]]) -> dict[str, Link]:
     """Return interfaces by name from the objects of ``ip -json -details address show``.
 
     ``{"vec1": {"up": True, "master": None, "addresses": ["172.16.1.1/24"], "kind": None, "options": {}}}``;
@@ -34,7 +68,7 @@ def read_links(links: Iterable[Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
     return {str(link["ifname"]): _link(link) for link in links}
 
 
-def _link(link: Mapping[str, Any]) -> dict[str, Any]:
+def _link(link: Mapping[str, Any]) -> Link:
     info = link.get("linkinfo", {})
     data = info.get("info_data", {}) if info.get("info_kind") == "bond" else {}
     return {
@@ -66,7 +100,7 @@ def plan(facts: Facts, wanted: Sequence[Interface]) -> Plan:
     """Return the steps for one node.
 
     facts
-        ``heartbeat.facts``: ``manager`` (of the network), ``files`` (hadb's for it, text by path),
+        A :class:`Network`: ``manager`` (of the network), ``files`` (hadb's for it, text by path),
         ``links`` (:func:`read_links`),
         ``default_routes`` (interfaces with a default route), ``declared`` (interface -> the other
         file that describes it), ``applied`` (interface -> the file that networkd goes by),

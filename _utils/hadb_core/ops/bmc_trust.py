@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import socket
 
 from hadb_core.effects import known_bmcs, redfish
@@ -14,30 +13,17 @@ from hadb_core.ops import bmc as bmc_ops
 
 @remote("ipmitool.known_keys")
 def known_keys(host: Host) -> dict[str, str]:
-    """Return by what this node recognises each node's Redfish BMC: the fingerprint of its key, or ``a CA``."""
+    """Return, by node, the fingerprint of its BMC's key, or ``a CA``."""
     return {node: bmc_keys.described(known.trust) for node, known in known_bmcs.read().items()}
 
 
 @remote("ipmitool.accept_key")
-def accept_key(host: Host, node: str, fingerprint: str | None = None, test: bool = False) -> dict[str, str]:
-    """Recognise a Redfish BMC by a new key, as ``salt-run hadb.rotate bmc=NODE`` does from the master.
-
-    The BMC has to show that key, let the account in, and pass the checks of its identity. The key of this node's own
-    BMC is only noted, as a copy for its peer.
-
-    **Safety:** whoever has that key gets the BMC's password, and is believed when it says that the node is off.
-
-    node
-        Whose BMC it is.
-    fingerprint
-        Of the key, as the finding has it. Without one, nothing changes and no password is sent.
-    test
-        Dry run: nothing changes, and no password is sent.
-
-    Returns the fingerprints ``{"old": ..., "new": ...}``.
-    """
+def accept_key(
+    host: Host, node: str, fingerprint: str | None = None, test: bool = False
+) -> bmc_keys.KeyChange:
+    """Recognise a node's BMC by a new key. Without a fingerprint, or with ``test``, no password is sent."""
     settings = host.document()
-    bmc = settings["nodes"].get(node, {}).get("bmc")
+    bmc = settings["nodes"][node].get("bmc") if node in settings["nodes"] else None
     if not bmc or not ipmi_access.speaks_redfish(settings["fencing"]):
         raise Refused(f"the pillar has no Redfish BMC for {node}", "only those have a key")
     if "ca" in bmc:
@@ -56,5 +42,22 @@ def accept_key(host: Host, node: str, fingerprint: str | None = None, test: bool
         if is_own:
             known_bmcs.record(node, bmc["address"], new)
         else:
-            known_bmcs.admit(functools.partial(bmc_ops.access, host), node, bmc["address"], new)
+            admit(host, node, bmc["address"], new)
     return {"old": old, "new": new}
+
+
+def admit(host: Host, node: str, address: str, trust: str) -> None:
+    """Put a key or a CA on record if the BMC passes the checks of login and identity with it, or raise Refused.
+
+    trust
+        ``""`` stands for the key that the BMC shows.
+    """
+    if not trust:
+        # Where the pillar gives up a CA, that CA vouches for the key which takes its place.
+        former = known_bmcs.read().get(node)
+        trust = redfish.key(node, address, former.trust if former else "")
+    with known_bmcs.on_trial(node, trust):
+        faults = [fault for fault in bmc_ops.access(host, address)["faults"] if not fault["warning"]]
+    if faults:
+        raise Refused(faults[0]["found"], faults[0]["remedy"])
+    known_bmcs.record(node, address, trust)

@@ -14,7 +14,7 @@ from hadb_core.effects import cluster, places
 from hadb_core.errors import Refused
 from hadb_core.findings import is_error
 from hadb_core.host import Host, remote
-from hadb_core.ops import cib, corosync_files, existing_server, facts, volume
+from hadb_core.ops import cib, corosync_config, existing_server, facts, volume
 from hadb_core.pacemaker import cib_wanted
 from hadb_core.storage import block_lun, lvm_report
 
@@ -52,7 +52,7 @@ def describe(host: Host) -> ExistingNode:
         one["param directory"].rstrip("/") for one in objects.values() if "param directory" in one
     ]
     server = existing_server.server(host, mount_points)
-    corosync = corosync_files.configuration(host)
+    corosync = corosync_config.configuration()
     options = server.get("options", {})
     return {
         "objects": objects,
@@ -76,7 +76,7 @@ def adoption(host: Host) -> dict[str, list[str]]:
     faults = [trial["error"]] if is_error(trial) else trial
     found = [
         *of_cluster.items(current, cib_wanted.wanted(settings)),
-        *of_corosync.items(corosync_files.configuration(host) or "", settings),
+        *of_corosync.items(corosync_config.configuration() or "", settings),
         *(items.refused(socket.gethostname(), None, fault) for fault in faults),
     ]
     if not volume.occupant(mount_point):

@@ -9,14 +9,13 @@ from __future__ import annotations
 import json
 import socket
 import tempfile
-import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-import salt.utils.yaml
+import yaml
 
-from hadb_core import files
+from hadb_core import files, waiting
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.heartbeat import (
     heartbeat_ifupdown,
@@ -27,25 +26,26 @@ from hadb_core.heartbeat import (
 )
 from hadb_core.heartbeat.heartbeat_managers import IFUPDOWN, NETPLAN, NETWORKD
 from hadb_core.host import Host
-from hadb_core.ops import corosync
+from hadb_core.ops import corosync_program
 from hadb_core.pillar import interfaces
-from hadb_core.process import Result, run
+from hadb_core.process import Result
+from hadb_core.settings import Document
 
 _INTERFACES = Path("/etc/network/interfaces")
 _NET = "/sys/class/net"
 _NETWORKD_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/systemd-networkd.service")
 _ROOT = Path("/")
-_CONFIGURED = 30  # s
+_ADDRESS_SECONDS = 30
 
 
-def facts(host: Host) -> dict[str, Any]:
-    """Return what is known about this node's interfaces, see :func:`hadb_core.heartbeat.heartbeat_plan.plan`."""
-    links = heartbeat_plan.read_links(_json(host, ["ip", "-json", "-details", "address", "show"]))
-    is_running, unknown = corosync.running(host), []
+def facts(host: Host) -> heartbeat_plan.Network:
+    """Return what the plan has to know of this node's interfaces."""
+    links = heartbeat_plan.read_links(_json(host, "ip", "-json", "-details", "address", "show"))
+    corosync_runs, unknown = corosync_program.running(host), []
     try:
         declared = _declared(host)
     except (Refused, CommandFailed) as error:
-        if not (is_running and any(_own_files().values())):
+        if not (corosync_runs and any(_own_files().values())):
             raise
         declared, unknown = {name: {} for name in heartbeat_managers.MANAGERS}, [str(error)]
     manager = _manager(host, declared)
@@ -61,20 +61,13 @@ def facts(host: Host) -> dict[str, Any]:
         "default_routes": sorted(_default_routes(host)),
         "declared": declared[IFUPDOWN] | declared[NETPLAN],
         "applied": declared[NETWORKD],
-        "corosync_running": is_running,
+        "corosync_running": corosync_runs,
         "unknown": unknown,
     }
 
 
-def check(host: Host, document: dict[str, Any]) -> list[dict[str, Any]]:
-    """Return why this node's ends of the direct cables cannot be configured, before anything is touched.
-
-    document
-        The merged settings, as ``hadb.document`` returns them.
-
-    ``[{"found": ..., "remedy": ...}]``; nothing means that they can, or that the site configures them itself.
-    What a running cluster has already is marked as a ``warning``.
-    """
+def check(host: Host, document: Document) -> list[heartbeat_plan.Obstacle]:
+    """Return why this node's ends of the direct cables cannot be configured. Nothing is touched."""
     here = socket.gethostname()
     settings = interfaces.heartbeat(document, here)
     if not settings["manage"] or here not in document["nodes"]:
@@ -88,11 +81,7 @@ def check(host: Host, document: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def write_file(host: Host, path: str, text: str) -> None:
-    """Put one of hadb's files in place; nothing is brought up or down by it.
-
-    path, text
-        The file and what goes into it; without a text it is removed.
-    """
+    """Put one of hadb's files in place, or remove it where the text is empty. No interface notices."""
     if not text:
         Path(path).unlink(missing_ok=True)
     elif path == heartbeat_networkd.NETPLAN:
@@ -104,77 +93,52 @@ def write_file(host: Host, path: str, text: str) -> None:
 
 
 def up(host: Host, interface: str) -> None:
-    """Bring an interface up as its file says, also when its manager thinks that it is up already.
-
-    interface
-        Its name.
-    """
+    """Bring an interface up as its file says, also when its manager thinks that it is up already."""
     manager = _manager(host)
     if manager == IFUPDOWN:
         # A hand that removed the address did not tell ifupdown, hence --force.
-        _run(host, ["ifup", "--force", interface])
+        _run(host, "ifup", "--force", interface)
         return
     # Not `netplan apply`, which configures every interface anew and so takes the VIPs off theirs.
-    is_new = files.changed(heartbeat_networkd.NETPLAN) > files.changed(
-        heartbeat_networkd.netplan_unit(interface)
-    )
-    if manager == NETPLAN and is_new:
-        _run(host, ["netplan", "generate"])
-    _run(host, ["systemctl", "start", "systemd-networkd"])
-    _run(host, ["networkctl", "reload"])
+    generated = heartbeat_networkd.netplan_unit(interface)
+    if manager == NETPLAN and files.changed(heartbeat_networkd.NETPLAN) > files.changed(generated):
+        _run(host, "netplan", "generate")
+    _run(host, "systemctl", "start", "systemd-networkd")
+    _run(host, "networkctl", "reload")
     if Path(_NET, interface).exists():
-        _run(host, ["networkctl", "reconfigure", interface])
+        _run(host, "networkctl", "reconfigure", interface)
     # It works in the background; the state looks again.
-    deadline = time.monotonic() + _CONFIGURED
-    while not _has_address(host, interface) and time.monotonic() < deadline:
-        time.sleep(0.2)
+    for _ in waiting.polls(within=_ADDRESS_SECONDS, pause=0.2):
+        if _has_address(host, interface):
+            return
 
 
 def down(host: Host, interface: str) -> None:
-    """Take an interface down as its file says.
-
-    interface
-        Its name.
-    """
+    """Take an interface down as its file says."""
     if _manager(host) == IFUPDOWN:
-        _run(host, ["ifdown", "--force", interface])
+        _run(host, "ifdown", "--force", interface)
     elif Path(_NET, interface, "bonding").exists():
-        _run(host, ["ip", "link", "delete", interface])
+        _run(host, "ip", "link", "delete", interface)
     else:
-        _run(host, ["ip", "address", "flush", "dev", interface])
+        _run(host, "ip", "address", "flush", "dev", interface)
 
 
 def link_up(host: Host, interface: str) -> None:
-    """Switch an interface on that has its address but is off.
-
-    interface
-        Its name.
-    """
-    _run(host, ["ip", "link", "set", "dev", interface, "up"])
+    """Switch an interface on that has its address but is off."""
+    _run(host, "ip", "link", "set", "dev", interface, "up")
 
 
 def enslave(host: Host, bond: str, interface: str) -> None:
-    """Put an interface (back) into a bond.
-
-    bond, interface
-        Their names.
-    """
+    """Put an interface (back) into a bond."""
     # The kernel takes only an interface that is off.
-    _run(host, ["ip", "link", "set", "dev", interface, "down"])
-    _run(host, ["ip", "link", "set", "dev", interface, "master", bond])
+    _run(host, "ip", "link", "set", "dev", interface, "down")
+    _run(host, "ip", "link", "set", "dev", interface, "master", bond)
 
 
-def bond_options(host: Host, bond: str, options: dict[str, str]) -> None:
-    """Set options of a bond that is up.
-
-    bond
-        Its name.
-    options
-        Kernel name -> value; the mode cannot be changed this way.
-    """
-    # On the command line a number arrives as one.
-    words = [str(word) for pair in options.items() for word in pair]
-    _run(host, ["ip", "link", "set", "dev", bond, "type", "bond", *words])
+def bond_options(host: Host, bond: str, options: Mapping[str, str]) -> None:
+    """Set options of a bond that is up, by their kernel names. The mode cannot be changed this way."""
+    words = [word for pair in options.items() for word in pair]
+    _run(host, "ip", "link", "set", "dev", bond, "type", "bond", *words)
 
 
 def _own_files() -> dict[str, list[Path]]:
@@ -184,7 +148,7 @@ def _own_files() -> dict[str, list[Path]]:
         NETPLAN: heartbeat_networkd.NETPLAN,
         NETWORKD: f"{heartbeat_networkd.NETWORKD}-*",
     }
-    return {manager: sorted(Path(one).parent.glob(Path(one).name)) for manager, one in patterns.items()}
+    return {manager: sorted(Path(glob).parent.glob(Path(glob).name)) for manager, glob in patterns.items()}
 
 
 def _manager(host: Host, declared: Mapping[str, Mapping[str, str]] | None = None) -> str:
@@ -192,25 +156,24 @@ def _manager(host: Host, declared: Mapping[str, Mapping[str, str]] | None = None
 
     Raises :class:`~hadb_core.errors.Refused` when none of them manages this node's network.
     """
-    ours, usable = _own_files(), _usable(host)
+    ours, usable = _own_files(), _usable_managers(host)
     if declared is None:
         declared = {name: {} for name in usable} if any(ours.values()) else _declared(host)
     return heartbeat_managers.chosen(usable, ours, declared)
 
 
-def _usable(host: Host) -> list[str]:
-    which = host.find
+def _usable_managers(host: Host) -> list[str]:
     is_usable = {
-        IFUPDOWN: _INTERFACES.exists() and which("ifup"),
-        NETPLAN: _netplan_files() and which("netplan"),
+        IFUPDOWN: _INTERFACES.exists() and host.find("ifup"),
+        NETPLAN: _netplan_files() and host.find("netplan"),
         NETWORKD: _NETWORKD_AT_BOOT.is_symlink(),
     }
-    return [name for name, known in is_usable.items() if known]
+    return [name for name, usable in is_usable.items() if usable]
 
 
 def _declared(host: Host) -> dict[str, dict[str, str]]:
     """Return, by manager, where each interface is configured."""
-    usable, own = _usable(host), Path(heartbeat_ifupdown.PATH)
+    usable, own = _usable_managers(host), Path(heartbeat_ifupdown.PATH)
     of_ifupdown = [_INTERFACES, *sorted(own.parent.glob("*"))] if IFUPDOWN in usable else []
     return {
         IFUPDOWN: {
@@ -239,61 +202,56 @@ def _netplan_files() -> dict[str, str]:
     return {f"/{file.relative_to(_ROOT)}": files.text(file) for file in found if file.is_file()}
 
 
-def _merged_by_netplan(host: Host, ours: str = "") -> Any:
+def _merged_by_netplan(host: Host, ours: str = "") -> Mapping[str, object] | None:
     """Return what Netplan makes of the site's files, with this text in the place of hadb's."""
     texts = _netplan_files() | {heartbeat_networkd.NETPLAN: ours}
     with tempfile.TemporaryDirectory(prefix="hadb-netplan-") as root:
         for path in filter(texts.get, texts):
             files.replace(root + path, texts[path], mode=0o600)
-        said = _run(host, ["netplan", "get", f"--root-dir={root}"], answers=(0, 1))
+        result = _run(host, "netplan", "get", f"--root-dir={root}", answers=(0, 1))
     # Netplan 1.1 exits with 0 also after an error.
-    if said.code or "Command failed" in said.err:
-        why = " ".join(said.err.replace(root, "").split())
+    if result.code or "Command failed" in result.err:
+        why = " ".join(result.err.replace(root, "").split())
         raise Refused(f"Netplan does not accept its files: {why}", "correct that; `netplan get` checks it")
-    return salt.utils.yaml.safe_load(said.out)
+    return yaml.safe_load(result.out)
 
 
 def _applied_by_networkd(host: Host) -> dict[str, str]:
     """Return the file that networkd applies to each interface. One that does not run is asked after its start."""
-    if _run(host, ["systemctl", "--quiet", "is-active", "systemd-networkd"], answers=(0, 3, 4)).code:
+    if _run(host, "systemctl", "--quiet", "is-active", "systemd-networkd", answers=(0, 3, 4)).code:
         return {}
-    links = _json(host, ["networkctl", "--json=short", "list"])["Interfaces"]
+    links = _json(host, "networkctl", "--json=short", "list")["Interfaces"]
     return {
-        one["Name"]: one["NetworkFile"]
-        for one in links
-        if one.get("NetworkFile") and one["AdministrativeState"] != "unmanaged"
+        link["Name"]: link["NetworkFile"]
+        for link in links
+        if link.get("NetworkFile") and link["AdministrativeState"] != "unmanaged"
     }
 
 
 def _has_address(host: Host, interface: str) -> bool:
-    shown = ["ip", "-oneline", "address", "show", "dev", interface, "scope", "global"]
-    return Path(_NET, interface).exists() and bool(_run(host, shown).out)
+    argv = ("ip", "-oneline", "address", "show", "dev", interface, "scope", "global")
+    return Path(_NET, interface).exists() and bool(_run(host, *argv).out)
 
 
 def _default_routes(host: Host) -> set[str]:
     routes = []
     for family in ("-4", "-6"):
         # Without IPv6 in the kernel `ip -6` ends with 1 or prints nothing; both mean no such route.
-        out = _run(
-            host,
-            ["ip", family, "-json", "route", "show", "default"],
-            answers=(0, 1, 2) if family == "-6" else (0,),
-        ).out
+        answers = (0, 1, 2) if family == "-6" else (0,)
+        out = _run(host, "ip", family, "-json", "route", "show", "default", answers=answers).out
         routes += json.loads(out or "[]")
     hops = [hop for route in routes for hop in (route, *route.get("nexthops", ()))]
     return {hop["dev"] for hop in hops if "dev" in hop}
 
 
-def _json(host: Host, argv: list[str]) -> Any:
-    out = _run(host, argv).out
+def _json(host: Host, *argv: str) -> Any:
+    out = _run(host, *argv).out
     try:
         return json.loads(out)
     except ValueError:
         raise Unreadable(" ".join(argv), "not JSON", out[:200]) from None
 
 
-def _run(host: Host, argv: list[str], answers: tuple[int, ...] = (0,)) -> Result:
-    program = host.find(argv[0])
-    if not program:
-        raise CommandFailed(argv, 127, err=f"{argv[0]} is not installed")
-    return run(host.run_all, argv, answers=answers, timeout=60)
+def _run(host: Host, *argv: str, answers: Collection[int] = (0,)) -> Result:
+    host.require(*argv)
+    return host.run(*argv, answers=answers, timeout=60)

@@ -7,7 +7,7 @@ from typing import Any, TypedDict
 
 from hadb_core import resources
 from hadb_core.host import Host
-from hadb_core.ops import cib, corosync_files, volume
+from hadb_core.ops import cib, corosync_key, volume
 from hadb_core.orch.duty import duty
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import interfaces as named_interfaces
@@ -50,7 +50,7 @@ def missing_parts(host: Host) -> list[str]:
     """Return what this node still lacks until it is part of the cluster, as sentences."""
     storage = host.document()["storage"]
     missing = []
-    if corosync_files.authkey_fingerprint(host) is None:
+    if corosync_key.authkey_fingerprint(host) is None:
         missing.append("the Corosync key, which `salt-run state.orchestrate hadb.orch` makes and shares")
     cluster = cib.status(host)
     configured = resources.SERVER in cluster["resources"]

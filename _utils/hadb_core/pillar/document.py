@@ -187,16 +187,21 @@ def with_secret_settings(document: Mapping[str, Any], pillar: Mapping[str, Any])
     return {**document, "database": {**database, "settings": revealed(database["settings"], pillar)}}
 
 
+def value_at(pillar: Mapping[str, Any], key: str) -> Any:
+    """Return what stands at ``key`` (``a:b:c``) of the pillar, None where nothing does."""
+    value: Any = pillar
+    for word in key.split(":"):
+        value = value.get(word) if isinstance(value, Mapping) else None
+    return value
+
+
 def secret(pillar: Mapping[str, Any], key: str) -> str:
     """Return the text at ``key`` (``a:b:c``) of the pillar; raises :class:`Invalid` naming the key only.
 
     pillar
         ``__pillar__`` itself: what ``pillar.get`` returns is masked since Salt 3008.
     """
-    value: Any = pillar
-    for word in key.split(":"):
-        value = value.get(word) if isinstance(value, Mapping) else None
-    value = readers.secret(value, {})
+    value = readers.secret(value_at(pillar, key), {})
     if not isinstance(value, str) or not value:
         raise Invalid([f"{key} is not set in the pillar"])
     return value
