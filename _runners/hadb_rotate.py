@@ -9,7 +9,7 @@ import hadb_salt
 from hadb_core.errors import Refused
 from hadb_core.fencing import bmc_keys, ipmi_passwords
 from hadb_core.ops import bmc as bmc_ops
-from hadb_core.ops import bmc_passwords, bmc_trust, corosync, corosync_files
+from hadb_core.ops import bmc_passwords, bmc_trust, corosync, corosync_key
 from hadb_pair import Pair, say
 
 __virtualname__ = "hadb"
@@ -121,11 +121,11 @@ def _rekey(pair: Pair, test: bool) -> dict[str, Any]:
     hadb_interrupts.leaves(
         f"the nodes may have different keys, so restart neither before {pair.command('rotate', key=True)} has finished it"
     )
-    recipients = {node: pair.do(corosync_files.minion_public_key, node)() for node in nodes}
-    sealed = pair.do(corosync_files.authkey_new, nodes[0])(recipients)
+    recipients = {node: pair.do(corosync_key.minion_public_key, node)() for node in nodes}
+    sealed = pair.do(corosync_key.authkey_new, nodes[0])(recipients)
     say(f"{' and '.join(nodes)} get a new key ...")
     for node in nodes:
-        pair.do(corosync_files.authkey_import, node)(sealed[node], replace=True)
+        pair.do(corosync_key.authkey_import, node)(sealed[node], replace=True)
     pair.do(corosync.reload, nodes[0])()
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     return proofs if "retcode" in proofs else {"result": "Corosync has a new key, and all checks pass"}
