@@ -282,7 +282,6 @@ class Host:
         }
         names = {
             db_apparmor: {"DIRECTORY": "apparmor.d"},
-            db_client: {"_PATH": "bin"},
             db_server: {"DIRECTORY": "trial"},
             instance: {"STATE": "run", "HOLDER_FILE": "run/holder"},
             mounts: {"FILE": "mountinfo"},
@@ -295,6 +294,9 @@ class Host:
             for module, constants in table.items():
                 for constant, name in constants.items():
                     self.patch.setattr(module, constant, kind(self.home / name))
+        # This machine may have a database's programs of its own.
+        only_ours = SimpleNamespace(find=lambda program: shutil.which(program, path=self.home / "bin"))
+        self.patch.setattr(db_client, "process", only_ours)
         for module in (daemon, peer, release, service):
             self.patch.setattr(module, "directly", self.run_all)
         self.patch.setattr(places.apparmor, "__defaults__", (self.home / "kernel", ""))
