@@ -14,12 +14,11 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-# Not by importing hadb_core: Salt finds it from here only if it was synced before the process started.
+# Not by importing hadb_core, which may not be found yet.
 if sys.version_info < (3, 10):  # noqa: UP036
     raise ImportError("hadb needs Python 3.10 or newer")
 
 __virtualname__ = "hadb"
-__salt__: Mapping[str, Any]
 
 # The line that this node saw last, and the one that the master was told last, by whichever node.
 _known: dict[str, str] = {}
@@ -36,12 +35,17 @@ def validate(config: Any) -> tuple[bool, str]:
 
 def beacon(config: Sequence[Mapping[str, Any]]) -> list[dict[str, str]]:
     """Return the line if it is another one. One node speaks for the cluster; one that sees no cluster speaks for itself."""
-    line = __salt__["pacemaker.headline"]()
+    # Salt gives beacons no way to what was synced after the minion has started.
+    sys.path.extend(folder for folder in __opts__["utils_dirs"] if folder not in sys.path)
+    from hadb_core.host import Host
+    from hadb_core.ops import cib, readiness
+
+    line = readiness.headline(Host())
     told = _known.setdefault("told", line if line.startswith("OK:") else "")
     seen, _known["seen"] = _known.get("seen"), line
     if line == told:
         return []
-    speaks = __salt__["pacemaker.status"]()["cluster"]["dc"] in ("", socket.gethostname())
+    speaks = cib.status(Host())["cluster"]["dc"] in ("", socket.gethostname())
     # Whoever only listens waits for a second look: the node that had to tell it may have been lost.
     if speaks or line == seen:
         _known["told"] = line

@@ -16,6 +16,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 import hadb_clusters
+import hadb_remote
 import hadb_salt
 import hadb_watch
 from hadb_core import arguments, resources
@@ -39,7 +40,6 @@ from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pillar import account_faults
 from hadb_core.pillar import document as documents
 from hadb_core.status import headline, standstill
-from hadb_remote import Master, master_for
 
 __virtualname__ = "hadb"
 
@@ -81,7 +81,7 @@ def deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, An
 
 @arguments.checked
 def _deploy(test: bool | str = False, cluster: str | None = None) -> dict[str, Any]:
-    master = master_for(__opts__, cluster)
+    master = hadb_remote.master_for(__opts__, cluster)
     kwarg: dict[str, Any] = {"test": test, **master.run_options()}
     if cluster:
         kwarg["pillar"] = {"hadb_cluster": cluster}
@@ -106,7 +106,7 @@ def watch(cluster: str | None = None) -> dict[str, Any]:
 
         salt-run hadb.watch
     """
-    hadb_watch.until_interrupted(__opts__, _minions(master_for(__opts__, cluster)))
+    hadb_watch.until_interrupted(__opts__, _minions(hadb_remote.master_for(__opts__, cluster)))
     return {}
 
 
@@ -142,7 +142,7 @@ def status(cluster: str | None = None) -> dict[str, Any]:
 
 
 def _status(cluster: str | None) -> dict[str, Any]:
-    master = master_for(__opts__, cluster)
+    master = hadb_remote.master_for(__opts__, cluster)
     settings = master.document()
     if not settings.get("nodes") and not cluster and (clusters := hadb_clusters.known(__opts__)):
         return _all(master, clusters)
@@ -233,7 +233,7 @@ def verify(cluster: str | None = None) -> dict[str, Any]:
 
         salt-run hadb.verify
     """
-    master = master_for(__opts__, cluster)
+    master = hadb_remote.master_for(__opts__, cluster)
     if not master.faults():
         # The pillar's fingerprint leaves passwords out, so nothing else would bring the nodes a new one.
         master.refresh_pillar(quick=True)
@@ -291,7 +291,7 @@ def check(cluster: str | None = None) -> dict[str, Any]:
 
         salt-run hadb.check
     """
-    master = master_for(__opts__, cluster)
+    master = hadb_remote.master_for(__opts__, cluster)
     if old := str(master.older() or ""):
         return _reported("hadb.check", {"master": old}, listing.of_sentences([old], "modules"))
     if faults := master.faults():
@@ -320,7 +320,9 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     return _reported("hadb.check", result, takeover.with_own_codes(found, facts), others)
 
 
-def _of_neighbours(master: Master, document: Mapping[str, Any], tops: Mapping[str, Any]) -> list[str]:
+def _of_neighbours(
+    master: hadb_remote.Master, document: Mapping[str, Any], tops: Mapping[str, Any]
+) -> list[str]:
     """Return what the site's other use of Salt does to this cluster. ``tops`` is each node's topic ``top``."""
     minions = documents.minion_ids(document)
     environment = master.run_options().get("saltenv", "base")
@@ -331,7 +333,9 @@ def _of_neighbours(master: Master, document: Mapping[str, Any], tops: Mapping[st
     return list(map(str, found))
 
 
-def _of_running_cluster(master: Master, facts: Mapping[str, Any]) -> tuple[list[Finding], list[Finding]]:
+def _of_running_cluster(
+    master: hadb_remote.Master, facts: Mapping[str, Any]
+) -> tuple[list[Finding], list[Finding]]:
     """Return the outages and the other findings of the table's checks. Blank nodes, which would fail most, have none."""
     # The server's paths are in force once Pacemaker manages it.
     is_built = any(known.get("system", {}).get("paths") for known in facts.values())
@@ -357,7 +361,7 @@ def _failed(result: dict[str, Any], code: int = 1) -> dict[str, Any]:
     return hadb_salt.failed(__context__, result, code)
 
 
-def _silent_device(master: Master, settings: Mapping[str, Any]) -> list[Finding]:
+def _silent_device(master: hadb_remote.Master, settings: Mapping[str, Any]) -> list[Finding]:
     """Return why the minion that is to run the quorum device does not answer."""
     minion = settings["corosync"].get("quorum_device", {}).get("minion")
     if not minion:
@@ -366,14 +370,16 @@ def _silent_device(master: Master, settings: Mapping[str, Any]) -> list[Finding]
     return [Finding(name, MINION, "", why["error"], why["remedy"]) for name, why in failed.items()]
 
 
-def _bmc(master: Master, settings: Mapping[str, Any], node: str) -> str:
+def _bmc(master: hadb_remote.Master, settings: Mapping[str, Any], node: str) -> str:
     """Return why the other node cannot fence this one, as its BMC says it, ``""`` when nobody knows."""
     peer = documents.peer_of(settings, node)
     known = master.facts(["bmc"], quick=True).get(peer, {}).get("bmc", {})
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
 
 
-def _outdated(master: Master, views: Mapping[str, Any], best: Mapping[str, Any]) -> Finding | None:
+def _outdated(
+    master: hadb_remote.Master, views: Mapping[str, Any], best: Mapping[str, Any]
+) -> Finding | None:
     """Return that a node which answers is too old to join the cluster."""
     outside = [
         node
@@ -386,7 +392,7 @@ def _outdated(master: Master, views: Mapping[str, Any], best: Mapping[str, Any])
     return standstill.outdated(outside[0], {node: known.get("feature_set") for node, known in told.items()})
 
 
-def _minions(master: Master) -> Collection[str]:
+def _minions(master: hadb_remote.Master) -> Collection[str]:
     """Return the minions of the cluster that the master's functions are for; none without a valid pillar."""
     if master.faults():
         return ()
@@ -395,7 +401,7 @@ def _minions(master: Master) -> Collection[str]:
     return [*documents.minion_ids(settings).values(), *([device] if device else [])]
 
 
-def _all(master: Master, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
+def _all(master: hadb_remote.Master, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
     """Return one line for each cluster, the worst first; all minions are asked at the same time."""
     minions = {minion: minion for ids in clusters for minion in sorted(ids)}
     answered = master.headlines(minions)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import hadb_interrupts
+import hadb_remote
 import hadb_salt
 import hadb_watch
 from hadb_core.adoption import items
@@ -15,7 +16,6 @@ from hadb_core.orch.progress import summary
 from hadb_core.pillar import document as documents
 from hadb_core.settings import Document
 from hadb_pair import say
-from hadb_remote import Master, master_for
 
 __virtualname__ = "hadb"
 
@@ -52,7 +52,7 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
         salt-run hadb.adopt db1 db2
         salt-run hadb.adopt db1 db2 yes=True
     """
-    master = master_for(__opts__, first)
+    master = hadb_remote.master_for(__opts__, first)
     settings = master.document()
     if not settings.get("nodes"):
         return __salt__["hadb.discover"](first, second, "" if test else to)
@@ -80,7 +80,7 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
     return told
 
 
-def _foreseen(master: Master, settings: Document) -> dict[str, Any]:
+def _foreseen(master: hadb_remote.Master, settings: Document) -> dict[str, Any]:
     """Return what becomes of all that the pair has, and what it costs."""
     minions = documents.minion_ids(settings)
     node = settings["bootstrap_node"]

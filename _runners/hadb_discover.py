@@ -5,12 +5,12 @@ from typing import Any
 
 import salt.utils.yaml
 
+import hadb_remote
 import hadb_salt
 from hadb_core import files
 from hadb_core.errors import HadbError, Refused
 from hadb_core.ops import facts, survey
 from hadb_core.pillar import discovery, living
-from hadb_remote import master_for
 
 __virtualname__ = "hadb"
 
@@ -50,7 +50,7 @@ def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     minions = {name: name for name in (first, second)}
     if len(minions) != 2:
         raise Refused("a cluster has two nodes", f"`salt-run hadb.discover {first} OTHER`")
-    master = master_for(__opts__)
+    master = hadb_remote.master_for(__opts__)
     lacking = master.prepare(minions).findings
     if lacking:
         raise HadbError("\n".join(lacking))

@@ -6,6 +6,7 @@ import math
 import shutil
 from typing import Any
 
+import hadb_remote
 import hadb_salt
 from hadb_core import files
 from hadb_core.errors import HadbError
@@ -15,7 +16,6 @@ from hadb_core.past import incidents
 from hadb_core.past import picture as drawn
 from hadb_core.past.incidents import Incident
 from hadb_core.past.signs import BEGINS, Said
-from hadb_remote import master_for
 
 __virtualname__ = "hadb"
 
@@ -95,7 +95,7 @@ def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: s
 
 def _incidents(cluster: str | None, days: float) -> tuple[list[Incident], dict[str, Any]]:
     """Return what happened, and which node could not be asked."""
-    answered = master_for(__opts__, cluster).ask(history_ops.said)(days)
+    answered = hadb_remote.master_for(__opts__, cluster).ask(history_ops.said)(days)
     if not answered.found:
         raise HadbError(remote.describe_failures(answered.failed))
     lines = [

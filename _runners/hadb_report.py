@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 import hadb_clusters
+import hadb_remote
 import hadb_salt
 from hadb_core.errors import HadbError, Refused
 from hadb_core.ops import support_data
 from hadb_core.orch import remote
-from hadb_remote import Master, master_for
 
 __virtualname__ = "hadb"
 
@@ -50,7 +50,7 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
     if path.exists():
         raise Refused(f"{path} is there already", "name another one")
     hadb_salt.refuse_unwritable(path, f"salt-run hadb.report /var/tmp/{Path(name).name}")
-    master = master_for(__opts__, cluster)
+    master = hadb_remote.master_for(__opts__, cluster)
     answered = master.ask(support_data.collect)(int(hours))
     if not answered.found:
         raise HadbError(remote.describe_failures(answered.failed))
@@ -65,7 +65,7 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
     return {"archive": str(path), "files": count, **({"not in it": silent} if silent else {})}
 
 
-def _fetched(master: Master, node: str, size: int) -> bytes:
+def _fetched(master: hadb_remote.Master, node: str, size: int) -> bytes:
     """Return a node's archive, part by part."""
     minion = {node: master.nodes()[node]}
     data = b""

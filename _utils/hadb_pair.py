@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, ParamSpec, TypeVar
 
+import hadb_remote
 import hadb_watch
 from hadb_core import notices, resources, waiting
 from hadb_core.backup.store import holder
@@ -23,7 +24,6 @@ from hadb_core.ops import facts as facts_ops
 from hadb_core.ops import moves as moves_ops
 from hadb_core.orch import remote
 from hadb_core.pillar import document as documents
-from hadb_remote import master_for
 
 _Arguments = ParamSpec("_Arguments")
 _Result = TypeVar("_Result")
@@ -112,7 +112,7 @@ class Pair:
         self.passive = self.other(self.active) if self.active else ""
 
     def _open(self, cluster: str | None) -> None:
-        self.name, self._master = cluster, master_for(self._opts, cluster)
+        self.name, self._master = cluster, hadb_remote.master_for(self._opts, cluster)
         self.settings = self._master.document()
         self._minions = documents.minion_ids(self.settings) if self.settings.get("nodes") else {}
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import inspect
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from facts import READY, cluster
 
-import hadb_salt
+import hadb_remote
 from documents import document
 from hadb_core import VERSION
+from hadb_core.pillar.document import digest
 from support import load
 
 GOOD = {"core": VERSION, "core_path": "", "module_path": "", "outdated": [], "stale": []}
@@ -40,31 +42,49 @@ class FakeMaster:
         }
         self.asked: list[tuple[str, list[str], dict[str, Any]]] = []
         self.accepted = {"db1", "db2"}
-        self.own, self.faults = dict(GOOD), [*()]
+        # The files that the master itself lacks.
+        self.outdated: list[str] = []
+        self.faults: list[str] = []
         self.settings = document()
-        self.salt: dict[str, Any] = {
-            "hadb.document": lambda: self.settings,
-            "hadb.faults": lambda: self.faults,
-            "hadb.this_run": dict,
-            "hadb.version": lambda code: self.own,
-        }
-        self.module = load("_modules/hadb_master.py", salt=self.salt, opts={"__role": "master"})
-        self.module._code = lambda kinds: {"modules/hadb.py": "new"}
-        self.module._accepted = lambda: self.accepted
-        self.module._in_time = self.module._patiently = self.cmd
-        for name in ("ask", "code", "facts", "prepare", "older"):
-            self.salt[f"hadb_master.{name}"] = getattr(self.module, name)
+        self.own = SimpleNamespace(
+            opts={},
+            context={},
+            is_master=True,
+            document=lambda: self.settings,
+            faults=lambda: self.faults,
+            run_options=dict,
+        )
+        self.master = hadb_remote.Master(self.own)
+        self.master._checksums = lambda kinds: dict.fromkeys(self.outdated, "new")
+        self.own.opts["extension_modules"] = "/nowhere"
+        self.jobs = self.master._jobs
+        self.jobs._accepted = lambda: self.accepted
+        self.jobs._in_time = self.jobs._patiently = self.cmd
+
+    def states(self, path: str, **dunders: Any) -> Any:
+        """Return a state module whose master this is."""
+        module = load(path, **dunders)
+        module.master_of = lambda _dunders: self.master
+        return module
 
     def cmd(self, tgt: list[str], fun: str, **how: Any) -> dict[str, Any]:
-        inspect.signature(self.module._answers).bind(tgt, fun, **how)
+        inspect.signature(self.jobs._answers).bind(tgt, fun, **how)
         self.asked.append((fun, tgt, how))
         found = self.answers[fun.replace(".", "_")]
         found = found.pop(0) if isinstance(found, list) else found
+        if fun == "hadb.facts":
+            found = {minion: self._stamped(value) for minion, value in found.items()}
         return {
             minion: value if value is SILENT or "ret" in _mapping(value) else {"ret": value, "retcode": 0}
             for minion, value in found.items()
             if minion in tgt
         }
+
+    def _stamped(self, facts: Any) -> Any:
+        """Facts are of this release and the master's pillar, unless they say otherwise."""
+        if not isinstance(facts, dict) or "ret" in facts:
+            return facts
+        return {"release": VERSION, "digest": digest(self.settings), **facts}
 
     @property
     def questions(self) -> list[str]:
@@ -75,7 +95,7 @@ class FakeMaster:
 def healthy(monkeypatch: pytest.MonkeyPatch, **answers: Any) -> FakeMaster:
     """Return what runners see as the master of a pair on which all is well, the database on db1."""
     nodes = FakeMaster(hadb_facts=both({"cluster": cluster(), "takeover": READY}), **answers)
-    monkeypatch.setattr(hadb_salt, "functions", lambda opts, cluster=None: nodes.salt)
+    monkeypatch.setattr(hadb_remote, "master_for", lambda opts, cluster=None: nodes.master)
     return nodes
 
 

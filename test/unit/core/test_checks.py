@@ -92,7 +92,7 @@ def runners(host, **of_db2):
     facts["db1"]["feature_set"] = "3.20.0"
     facts["db2"] |= {"feature_set": "3.20.0", **of_db2}
     master = FakeMaster(hadb_facts=facts, hadb_version=both(GOOD))
-    host.patch.setattr(hadb_salt, "functions", lambda opts, cluster=None: master.salt)
+    host.patch.setattr("hadb_remote.master_for", lambda opts, cluster=None: master.master)
     host.patch.setattr(hadb_clusters, "with_a_pillar", lambda opts: {})
     module = load("_runners/hadb.py", opts={"id": "salt_master"})
     return {verb: getattr(module, verb)() for verb in ("status", "verify", "check")}

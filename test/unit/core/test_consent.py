@@ -84,7 +84,7 @@ def changes(monkeypatch, tmp_path):
         def asynchronous(self, _, low, local):
             orchestrate(**low["kwarg"])
 
-    nodes.module._patiently = nodes.module._in_time = ask
+    nodes.jobs._patiently = nodes.jobs._in_time = ask
     monkeypatch.setattr("salt.runner.RunnerClient", Master)
     monkeypatch.setattr("hadb_pair.Outage", Master)
     monkeypatch.setattr(hadb_watch, "events", Master)

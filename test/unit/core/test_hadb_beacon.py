@@ -5,20 +5,27 @@ from __future__ import annotations
 import socket
 from collections.abc import Callable
 
+import pytest
+
+from hadb_core.ops import cib, readiness
 from support import load
 
 HERE = socket.gethostname()
 OK, MOVED = "OK: database on db1, db2 can take over", "WARNING: database on db2, db1 cannot take over"
 
 
-def _node() -> Callable[[str, str], list[str]]:
+@pytest.fixture
+def node(monkeypatch):
+    """Return what starts a minion anew."""
+    return lambda: _node(monkeypatch)
+
+
+def _node(monkeypatch) -> Callable[[str, str], list[str]]:
     """Return what a node tells when it sees a line while a node speaks for the cluster."""
     sees = {"line": "", "speaker": ""}
-    salt = {
-        "pacemaker.headline": lambda: sees["line"],
-        "pacemaker.status": lambda: {"cluster": {"dc": sees["speaker"]}},
-    }
-    beacon = load("_beacons/hadb.py", salt=salt).beacon
+    monkeypatch.setattr(readiness, "headline", lambda _host: sees["line"])
+    monkeypatch.setattr(cib, "status", lambda _host: {"cluster": {"dc": sees["speaker"]}})
+    beacon = load("_beacons/hadb.py", opts={"utils_dirs": []}).beacon
 
     def looks(line: str, speaker: str) -> list[str]:
         sees.update(line=line, speaker=speaker)
@@ -27,20 +34,20 @@ def _node() -> Callable[[str, str], list[str]]:
     return looks
 
 
-def test_each_change_is_told_once() -> None:
-    looks = _node()
+def test_each_change_is_told_once(node) -> None:
+    looks = node()
     assert [looks(line, HERE) for line in (OK, OK, MOVED, MOVED, OK)] == [[], [], [MOVED], [], [OK]]
 
 
-def test_a_fault_that_is_older_than_the_minion_is_told() -> None:
-    assert _node()(MOVED, HERE) == [MOVED]
-    assert _node()(MOVED, "") == [MOVED], "a node without a cluster speaks for itself"
+def test_a_fault_that_is_older_than_the_minion_is_told(node) -> None:
+    assert node()(MOVED, HERE) == [MOVED]
+    assert node()(MOVED, "") == [MOVED], "a node without a cluster speaks for itself"
 
 
-def test_what_the_lost_speaker_did_not_tell_the_other_one_tells() -> None:
-    looks = _node()
+def test_what_the_lost_speaker_did_not_tell_the_other_one_tells(node) -> None:
+    looks = node()
     assert [looks(OK, "other"), looks(MOVED, "other"), looks(MOVED, HERE)] == [[], [], [MOVED]]
-    looks = _node()
+    looks = node()
     assert [looks(OK, "other"), looks(MOVED, "other"), looks(MOVED, "other"), looks(MOVED, HERE)] == [[]] * 4
 
 

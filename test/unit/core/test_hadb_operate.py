@@ -51,9 +51,9 @@ class Operator:
 
         def functions(opts: dict[str, Any], cluster: str | None) -> dict[str, Any]:
             self.opened.append(cluster)
-            return self.nodes.salt
+            return self.nodes.master
 
-        monkeypatch.setattr(hadb_salt, "functions", functions)
+        monkeypatch.setattr("hadb_remote.master_for", functions)
         self.runner = load(
             "_runners/hadb_operate.py",
             opts={"cachedir": str(scratch)},

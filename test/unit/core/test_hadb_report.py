@@ -71,7 +71,7 @@ def test_both_nodes_are_in_one_archive_without_a_secret(
     nodes = FakeMaster(
         hadb_collect={"db1": made, "db2": SILENT}, hadb_collected=[{"db1": part} for part in parts]
     )
-    monkeypatch.setattr(hadb_salt, "functions", lambda opts, cluster: nodes.salt)
+    monkeypatch.setattr("hadb_remote.master_for", lambda opts, cluster: nodes.master)
     runner = load("_runners/hadb_report.py", opts={})
     answer = runner.report(str(tmp_path / "case-1"))
     assert answer["files"] == made["files"] and "db2" in answer["not in it"]
@@ -97,6 +97,6 @@ def test_the_servers_options_are_in_it_wherever_the_site_keeps_them(node: Any, t
 
 def test_a_site_that_is_silent_gets_no_archive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     nodes = FakeMaster(hadb_collect=both(SILENT))
-    monkeypatch.setattr(hadb_salt, "functions", lambda opts, cluster: nodes.salt)
+    monkeypatch.setattr("hadb_remote.master_for", lambda opts, cluster: nodes.master)
     assert "no answer" in load("_runners/hadb_report.py", opts={}).report(str(tmp_path / "case-2"))["error"]
     assert list(tmp_path.iterdir()) == []

@@ -133,7 +133,7 @@ class Master:
         self.nodes.salt.update(
             {"hadb.document": module.document, "hadb.faults": module.faults, "hadb.this_run": module.this_run}
         )
-        return self.nodes.salt
+        return self.nodes.master
 
     @property
     def facts(self) -> Any:
