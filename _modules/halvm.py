@@ -27,8 +27,8 @@ def luns(wwids: list[str] | None = None) -> list[Lun]:
 
     Each is ``{wwid, size (bytes), paths: [sda, ...], multipath: name or None, device, signatures: [{type, offset,
     device, uuid, label}], partitions: [{number, name, start, size, uuid, type, device}], holders: [...],
-    mounts: [...], pv: {vg, vg_uuid, uuid} or None}``. A partition that the kernel does not know, or not in its length, has the device
-    ``""``; ``pv["vg"]`` is ``""`` without a group and None where lvm2 is not installed to tell.
+    mounts: [...], pv: {vg, vg_uuid, uuid} or None}``. A partition that the kernel does not know, or not in its
+    length, has the device ``""``; ``pv["vg"]`` is ``""`` without a group and None where lvm2 is not installed to tell.
     Works without lvm2 and multipath-tools. Raises when one of ``wwids`` cannot be read. Without ``wwids`` such a LUN is
     listed with ``error``, the reason, and a signature of type ``unreadable``.
 
@@ -64,8 +64,8 @@ def reservations(wwid: str) -> Reservations:
     """
     Return the SCSI-3 persistent reservations of a LUN: ``{"keys": ["0x123abc"], "held": {"key", "type"} or None}``.
 
-    The cluster makes them where ``hadb:fencing:reservations`` is on, and needs none where it is not; somebody who has one can
-    keep it from writing.
+    The cluster makes them where ``hadb:fencing:reservations`` is on, and needs none where it is not; somebody who
+    has one can keep it from writing.
 
     wwid
         The LUN; it needs a multipath map.
@@ -102,8 +102,8 @@ def volume(vg: str, lv: str) -> Volume:
     """
     Return the state of a logical volume on this node.
 
-    ``{vg, lv, vg_uuid, exists, size (bytes), system_id, local, active, device, mounted_at, fs}``: ``local`` is whether the group
-    belongs to this node, ``fs`` is ``{type, uuid, label}`` or None, read without activating the volume.
+    ``{vg, lv, vg_uuid, exists, size (bytes), system_id, local, active, device, mounted_at, fs}``: ``local`` is whether
+    the group belongs to this node, ``fs`` is ``{type, uuid, label}`` or None, read without activating the volume.
 
     vg, lv
         The volume group and the logical volume.
@@ -139,12 +139,13 @@ def readiness(document: Document) -> StorageReadiness:
     document
         The merged settings, as ``hadb.document`` returns them.
 
-    ``{"luns": {wwid: {"paths": {"sda": "running"}, "multipath": name or None}}, "volume": {"exists", "missing", "system_id",
-    "hidden"} or None, "mount_point": {"foreign", "link", "entries"}, "space": [{"path", "space", "inodes"}], "errors": 0}``.
+    ``{"luns": {wwid: {"paths": {"sda": "running"}, "multipath": name or None}}, "volume": {"exists", "missing",
+    "system_id", "hidden"} or None, "mount_point": {"foreign", "link", "entries"}, "space": [{"path", "space",
+    "inodes"}], "errors": 0}``.
 
     - ``luns``: a LUN that is not seen is missing; a path that is not ``running`` is dead.
-    - ``volume``: None until Pacemaker owns the volume, and while a LUN has no living path. ``missing`` counts physical
-      volumes, ``hidden`` says what in the site's lvm.conf hides a group that does not exist for LVM.
+    - ``volume``: None until Pacemaker owns the volume, and while a LUN has no living path. ``missing`` counts
+      physical volumes, ``hidden`` says what in the site's lvm.conf hides a group that does not exist for LVM.
     - ``mount_point``: ``foreign`` is a device mounted there that is not the volume, ``link`` where a symbolic link leads.
     - ``space``: percent in use of ``/``, ``/var`` and the volume where it is mounted.
     - ``type``: of the volume's filesystem, where it is mounted.

@@ -102,8 +102,8 @@ def retire(vg: str, wwids: list[str]) -> None:
     wwids
         The LUNs. Nothing new is put on them from the first moment on.
 
-    The volume stays in use. It takes as long as reading and writing all that is on the LUNs; interrupted, also by a failover, the
-    next call goes on.
+    The volume stays in use. It takes as long as reading and writing all that is on the LUNs; interrupted, also by a
+    failover, the next call goes on.
 
     CLI Example:
 

@@ -5,28 +5,26 @@ Scope: once per cluster, on the node whose duty it is (``mounted`` and ``release
 not ours is refused.
 """
 
-from hadb_core.ops import growth, volume
-from hadb_core.outcome import carry_out, converge
+from collections.abc import Callable
+from functools import partial
+from types import ModuleType
+
+from hadb_core.host import Host
+from hadb_core.ops import growth, volume, volume_write
+from hadb_core.outcome import StateResult, carry_out, converge
+from hadb_core.plan import Plan
+from hadb_core.settings import WantedLun
 from hadb_core.storage import storage_grow, storage_plan, storage_retire, storage_volume
 from hadb_minion import host
 
 __virtualname__ = "halvm"
 
 
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
 
 
-def _converge(name, plan, done, effects="halvm_write"):
-    return converge(name, plan=plan, apply=lambda found: carry_out(__salt__, effects, found),
-                    test=__opts__["test"], done=done)
-
-
-def _luns(luns):
-    return volume.luns(host(globals()), [lun["wwid"] for lun in luns])
-
-
-def partitioned(name, vg, luns, multipath=True):
+def partitioned(name: str, vg: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
     """
     Ensure that every shared LUN has a GPT with one aligned partition for LVM.
 
@@ -48,12 +46,19 @@ def partitioned(name, vg, luns, multipath=True):
             - vg: db-vg
             - luns: [{wwid: 36001405aabbccdd00000000000000001, min_size: 1099511627776}]
     """
+    here = host(globals())
     return _converge(
-        name, lambda: storage_plan.plan_partitions(_luns(luns), volume.report(host(globals())), luns, vg, multipath),
-        "Every shared LUN has its partition")
+        name,
+        here,
+        volume_write,
+        lambda: storage_plan.plan_partitions(
+            volume.luns(here, _wwids(luns)), volume.report(here), luns, vg, multipath
+        ),
+        "Every shared LUN has its partition",
+    )
 
 
-def partitions_known(name, luns, multipath=True):
+def partitions_known(name: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
     """
     Ensure that this node's kernel knows the partitions which the other node made on the shared LUNs. Scope: node.
 
@@ -66,11 +71,17 @@ def partitions_known(name, luns, multipath=True):
           halvm.partitions_known:
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
-    return _converge(name, lambda: storage_plan.plan_unknown_partitions(_luns(luns), luns, multipath),
-                     "The kernel knows every partition of the shared LUNs")
+    here = host(globals())
+    return _converge(
+        name,
+        here,
+        volume_write,
+        lambda: storage_plan.plan_unknown_partitions(volume.luns(here, _wwids(luns)), luns, multipath),
+        "The kernel knows every partition of the shared LUNs",
+    )
 
 
-def sizes_known(name, luns):
+def sizes_known(name: str, luns: list[WantedLun]) -> StateResult:
     """
     Ensure that this node takes the shared LUNs for as large as the array says, while they are in use. Scope: node.
 
@@ -83,12 +94,17 @@ def sizes_known(name, luns):
           halvm.sizes_known:
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
+    here = host(globals())
     return _converge(
-        name, lambda: storage_grow.plan_sizes(growth.sizes(host(globals()), [one["wwid"] for one in luns])),
-        "This node knows how large every shared LUN is", effects="halvm_grow")
+        name,
+        here,
+        growth,
+        lambda: storage_grow.plan_sizes(growth.sizes(here, _wwids(luns))),
+        "This node knows how large every shared LUN is",
+    )
 
 
-def pv_present(name, vg, luns, multipath=True):
+def pv_present(name: str, vg: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
     """
     Ensure that the partition of every shared LUN is a physical volume.
 
@@ -102,12 +118,19 @@ def pv_present(name, vg, luns, multipath=True):
             - vg: db-vg
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
+    here = host(globals())
     return _converge(
-        name, lambda: storage_plan.plan_pvs(_luns(luns), volume.report(host(globals())), luns, vg, multipath),
-        "Every shared LUN is a physical volume")
+        name,
+        here,
+        volume_write,
+        lambda: storage_plan.plan_pvs(
+            volume.luns(here, _wwids(luns)), volume.report(here), luns, vg, multipath
+        ),
+        "Every shared LUN is a physical volume",
+    )
 
 
-def vg_present(name, luns, multipath=True):
+def vg_present(name: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
     """
     Ensure that the volume group lies on exactly the shared LUNs, belongs to one node and is never activated at boot.
 
@@ -122,12 +145,19 @@ def vg_present(name, luns, multipath=True):
           halvm.vg_present:
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
+    here = host(globals())
     return _converge(
-        name, lambda: storage_plan.plan_vg(_luns(luns), volume.report(host(globals())), luns, name, multipath),
-        f"Volume group {name} is present")
+        name,
+        here,
+        volume_write,
+        lambda: storage_plan.plan_vg(
+            volume.luns(here, _wwids(luns)), volume.report(here), luns, name, multipath
+        ),
+        f"Volume group {name} is present",
+    )
 
 
-def lv_present(name, vg, size):
+def lv_present(name: str, vg: str, size: str | int) -> StateResult:
     """
     Ensure that a logical volume exists; an existing one is neither shrunk nor grown.
 
@@ -145,11 +175,17 @@ def lv_present(name, vg, size):
             - vg: db-vg
             - size: 100%FREE
     """
-    return _converge(name, lambda: storage_plan.plan_lv(volume.report(host(globals())), vg, name, size),
-                     f"Logical volume {vg}/{name} is present")
+    here = host(globals())
+    return _converge(
+        name,
+        here,
+        volume_write,
+        lambda: storage_plan.plan_lv(volume.report(here), vg, name, size),
+        f"Logical volume {vg}/{name} is present",
+    )
 
 
-def formatted(name, vg, fstype):
+def formatted(name: str, vg: str, fstype: str) -> StateResult:
     """
     Ensure that the logical volume ``name`` of ``vg`` holds a filesystem; anything else on it is refused.
 
@@ -165,13 +201,19 @@ def formatted(name, vg, fstype):
             - vg: db-vg
             - fstype: ext4
     """
-    return _converge(name, lambda: storage_volume.plan_format(volume.volume(host(globals()), vg, name), fstype),
-                     f"{vg}/{name} holds {fstype}")
+    here = host(globals())
+    return _converge(
+        name,
+        here,
+        volume_write,
+        lambda: storage_volume.plan_format(volume.volume(here, vg, name), fstype),
+        f"{vg}/{name} holds {fstype}",
+    )
 
 
-def retired(name, luns):
+def retired(name: str, luns: list[WantedLun]) -> StateResult:
     """
-    Ensure that the LUNs that are marked with ``retire`` are empty and no longer in the volume group, while it is in use.
+    Ensure that the LUNs that are marked with ``retire`` are empty and out of the volume group, while it is in use.
 
     name
         The volume group.
@@ -184,12 +226,19 @@ def retired(name, luns):
           halvm.retired:
             - luns: [{wwid: 36001405aabbccdd00000000000000001, retire: True}, {wwid: 36001405aabbccdd00000000000000002}]
     """
+    here = host(globals())
     return _converge(
-        name, lambda: storage_retire.plan_retire(_luns(luns), volume.report(host(globals())), luns, name),
-        f"{name} is on the LUNs that stay", effects="halvm_grow")
+        name,
+        here,
+        growth,
+        lambda: storage_retire.plan_retire(volume.luns(here, _wwids(luns)), volume.report(here), luns, name),
+        f"{name} is on the LUNs that stay",
+    )
 
 
-def grown(name, vg, luns, size, fstype, mount_point):
+def grown(
+    name: str, vg: str, luns: list[WantedLun], size: str | int, fstype: str, mount_point: str
+) -> StateResult:
     """
     Ensure that the volume and its filesystem are as large as the pillar wants and the LUNs allow, while it is in use.
 
@@ -218,16 +267,27 @@ def grown(name, vg, luns, size, fstype, mount_point):
             - fstype: ext4
             - mount_point: /dbmnt
     """
-    return _converge(
-        name,
-        lambda: storage_grow.plan_grow(
-            _luns(luns), volume.report(host(globals())), luns, volume.volume(host(globals()), vg, name), size, fstype=fstype,
-            fs_size=growth.filesystem_size(host(globals()), vg, name, fstype), mount_point=mount_point,
-            sizes=growth.sizes(host(globals()), [one["wwid"] for one in luns])),
-        f"{vg}/{name} and its filesystem have the size that is wanted", effects="halvm_grow")
+    here = host(globals())
+
+    def plan() -> Plan:
+        return storage_grow.plan_grow(
+            volume.luns(here, _wwids(luns)),
+            volume.report(here),
+            luns,
+            volume.volume(here, vg, name),
+            size,
+            fstype=fstype,
+            fs_size=growth.filesystem_size(here, vg, name, fstype),
+            mount_point=mount_point,
+            sizes=growth.sizes(here, _wwids(luns)),
+        )
+
+    return _converge(name, here, growth, plan, f"{vg}/{name} and its filesystem have the size that is wanted")
 
 
-def mounted(name, vg, lv, fstype, options="", managed_by_cluster=None):
+def mounted(
+    name: str, vg: str, lv: str, fstype: str, options: str = "", managed_by_cluster: bool | None = None
+) -> StateResult:
     """
     Ensure that the volume is active and mounted on this node, for the steps that make the database.
 
@@ -251,15 +311,24 @@ def mounted(name, vg, lv, fstype, options="", managed_by_cluster=None):
             - fstype: ext4
             - options: noatime
     """
-    return _converge(
-        name,
-        lambda: storage_volume.plan_mount(
-            volume.volume(host(globals()), vg, lv), name, fstype, options, occupant=volume.occupant(host(globals()), name),
-            managed=_managed(managed_by_cluster, vg, name)),
-        f"{vg}/{lv} is in place at {name}")
+    here = host(globals())
+
+    def plan() -> Plan:
+        return storage_volume.plan_mount(
+            volume.volume(here, vg, lv),
+            name,
+            fstype,
+            options,
+            occupant=volume.occupant(name),
+            managed=_is_managed(managed_by_cluster, vg, name),
+        )
+
+    return _converge(name, here, volume_write, plan, f"{vg}/{lv} is in place at {name}")
 
 
-def released(name, vg, lv, managed_by_cluster=None, expect_mounted=False):
+def released(
+    name: str, vg: str, lv: str, managed_by_cluster: bool | None = None, expect_mounted: bool = False
+) -> StateResult:
     """
     Ensure that the volume is unmounted and inactive, so that only Pacemaker brings it back.
 
@@ -282,15 +351,30 @@ def released(name, vg, lv, managed_by_cluster=None, expect_mounted=False):
             - lv: db-vol
             - expect_mounted: True
     """
-    return _converge(
-        name,
-        lambda: storage_volume.plan_release(
-            volume.volume(host(globals()), vg, lv), name, managed=_managed(managed_by_cluster, vg, name),
-            expect_mounted=expect_mounted and __opts__["test"]),
-        f"{vg}/{lv} is left to Pacemaker")
+    here = host(globals())
+
+    def plan() -> Plan:
+        return storage_volume.plan_release(
+            volume.volume(here, vg, lv),
+            name,
+            managed=_is_managed(managed_by_cluster, vg, name),
+            expect_mounted=expect_mounted and __opts__["test"],
+        )
+
+    return _converge(name, here, volume_write, plan, f"{vg}/{lv} is left to Pacemaker")
 
 
-def _managed(managed_by_cluster, vg, mount_point):
-    if managed_by_cluster is None:
-        return volume.managed_by_cluster(host(globals()), vg, mount_point)
-    return managed_by_cluster
+def _converge(
+    name: str, here: Host, operations: ModuleType, plan: Callable[[], Plan], done: str
+) -> StateResult:
+    return converge(
+        name, plan=plan, apply=partial(carry_out, here, operations), test=__opts__["test"], done=done
+    )
+
+
+def _wwids(luns: list[WantedLun]) -> list[str]:
+    return [lun["wwid"] for lun in luns]
+
+
+def _is_managed(given: bool | None, vg: str, mount_point: str) -> bool:
+    return volume.managed_by_cluster(vg, mount_point) if given is None else given

@@ -18,12 +18,12 @@ def plan_retire(luns: Sequence[Lun], report: Report, wanted: Wanted, vg: str) ->
     """
     group = known_vg(luns, report, wanted, vg)
     kept = {one["wwid"] for one in staying(wanted)}
-    members = {lun["wwid"]: lun for lun in luns if lun["pv"] and lun["pv"]["vg"] == vg}
+    members = {lun["wwid"]: lun["pv"] for lun in luns if lun["pv"] and lun["pv"]["vg"] == vg}
     leaving = [one["wwid"] for one in wanted if one["wwid"] in members.keys() - kept]
     if group is None or not leaving:
         return Plan()
     refuse_elsewhere(report, group)
-    uuids = {members[wwid]["pv"]["uuid"] for wwid in leaving}
+    uuids = {members[wwid]["uuid"] for wwid in leaving}
     room = sum(pv["size"] for pv in group["pvs"] if pv["uuid"] not in uuids)
     room += sum(lun["size"] for lun in luns if lun["wwid"] in kept - members.keys())
     used = group["size"] - group["free"]
