@@ -134,8 +134,8 @@ def test_at_the_server(node: Node, run_all: Any, monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(db_client, "program", lambda: "mariadb" if node.flavour == "mariadb" else "mysql")
 
     def login(name: str, password: str) -> Any:
-        salt = {"cmd.run_all": lambda argv, **how: run_all(node._argv(argv), **how)}
-        module = load("_modules/dbinstance.py", salt=salt, pillar={"key": password})
+        host = Host(run_all=lambda argv, **how: run_all(node._argv(argv), **how), pillar={"key": password})
+        module = load("_modules/dbinstance.py", host=host)
         return module.reachable("127.0.0.1", settings["port"], name, "key")
 
     for name, password in given.items():

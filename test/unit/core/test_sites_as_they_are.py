@@ -10,6 +10,9 @@ from fake_master import healthy
 
 import hadb_salt
 from documents import document
+from hadb_core.effects import accounts
+from hadb_core.host import Host
+from hadb_core.ops import server_trial
 from hadb_core.orch.progress import summary
 from hadb_core.pillar import discovery
 from hadb_core.storage import storage_volume
@@ -19,18 +22,16 @@ from support import load
 def test_an_account_is_found_where_the_directory_does_not_list_it(monkeypatch):
     monkeypatch.setattr("pwd.getpwall", list)
     monkeypatch.setattr("grp.getgrall", list)
-    found = load("_modules/dbnode.py").identities(
-        {"name": "root", "group": "none-such", "uid": 2**30, "gid": 0}
-    )
+    found = accounts.identities({"name": "root", "group": "none-such", "uid": 2**30, "gid": 0}, everyone=True)
     assert found == {"users": {"root": (0, 0)}, "groups": {"root": 0}}
 
 
 def test_memory_is_compared_before_a_server_is_installed(monkeypatch):
     monkeypatch.setattr("hadb_core.effects.db_client.which", lambda _names: "")
-    site, module = document(), load("_modules/dbtrial.py", salt={"cmd.run_all": None})
-    assert module.of_pillar(site) == []
+    site, host = document(), Host(run_all=None)
+    assert server_trial.of_pillar(host, site) == []
     site["database"]["settings"]["innodb_buffer_pool_size"] = "100T"
-    (fault,) = module.of_pillar(site)
+    (fault,) = server_trial.of_pillar(host, site)
     assert fault.startswith(
         "hadb:database:settings:innodb_buffer_pool_size: the server would not start with '100T'"
     )

@@ -8,6 +8,7 @@ from captured import FIXTURES, FLAVOURS, rows
 from hadb_core.database import db_accounts, db_password
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed
+from hadb_core.host import Host
 from support import load
 
 
@@ -22,7 +23,7 @@ def module(suite):
         name = "columns" if db_accounts.COLUMNS in stdin else "content"
         return {"retcode": 0, "stdout": (FIXTURES / suite / f"{name}.jsonl").read_text(), "stderr": ""}
 
-    return load("_modules/dbcontent.py", salt={"cmd.run_all": run_all})
+    return load("_modules/dbcontent.py", host=Host(run_all=run_all))
 
 
 def test_databases_with_odd_names_are_read(suite):

@@ -17,6 +17,8 @@ from hadb_core.database import db_datadir, db_server
 from hadb_core.effects import db_client, processes
 from hadb_core.effects.private_server import PrivateServer
 from hadb_core.errors import CommandFailed, Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import server, server_instance
 from refusal import refused
 from support import load
 
@@ -33,9 +35,8 @@ class Node:
         monkeypatch.setattr(db_client, "which", lambda names: f"/usr/sbin/{names[0]}")
         monkeypatch.setattr(db_server, "DIRECTORY", str(tmp_path / "run"))
         monkeypatch.setattr(db_server, "SOCKET", str(tmp_path / "run/mysqld.sock"))
-        self.module = load(
-            "_modules/dbinstance.py", salt={"cmd.run_all": self.run_all}, pillar={"a": {"b": "secret-1"}}
-        )
+        self.host = Host(run_all=self.run_all, pillar={"a": {"b": "secret-1"}})
+        self.module = load("_modules/dbinstance.py", host=self.host)
 
     def run_all(self, argv: list[str], stdin: str | None = None, **_: Any) -> dict[str, Any]:
         self.ran.append(argv)
@@ -52,27 +53,17 @@ def node(monkeypatch, tmp_path):
 
 def test_what_is_at_a_data_directory_is_told(node, tmp_path):
     datadir = tmp_path / "mysql"
-    assert node.module.place(str(datadir), "/") == {
-        "mounted": True,
-        "entries": None,
-        "signs": [],
-        "owner": None,
-        "partial": False,
-    }
+    assert server_instance.place(str(datadir), "/") == db_datadir.Place(mounted=True, entries=None, signs=[])
     (datadir / "mysql").mkdir(parents=True)
     (datadir / "mysql/global_priv.frm").touch()
     Path(db_datadir.partial_of(str(datadir))).mkdir()
-    assert node.module.place(str(datadir), "/no/such/mount") == {
-        "mounted": False,
-        "entries": ["mysql"],
-        "signs": ["mysql/global_priv.frm"],
-        "owner": os.geteuid(),
-        "partial": True,
-    }
+    assert server_instance.place(str(datadir), "/no/such/mount") == db_datadir.Place(
+        mounted=False, entries=["mysql"], signs=["mysql/global_priv.frm"], owner=os.geteuid(), partial=True
+    )
 
 
 def test_a_user_that_does_not_exist_has_no_id(node):
-    assert (node.module.user_id("root"), node.module.user_id("no-such-user")) == (0, None)
+    assert (server_instance.user_id("root"), server_instance.user_id("no-such-user")) == (0, None)
 
 
 def made(flavour: str, whole: bool = True) -> Any:
@@ -90,7 +81,7 @@ def made(flavour: str, whole: bool = True) -> Any:
 def test_an_instance_gets_its_name_when_it_is_complete(node, tmp_path):
     node.answers["mariadb-install-db"] = made("mariadb")
     datadir = tmp_path / "mysql"
-    node.module.initialise(str(datadir), "mariadb", ME)
+    server_instance.initialise(node.host, str(datadir), "mariadb", ME)
     assert (datadir / db_datadir.MARKER).exists() and not (datadir / db_datadir.PARTIAL).exists()
     assert [argv[0] for argv in node.ran] == ["mariadb-install-db", "sync", "sync"]
 
@@ -103,9 +94,9 @@ def test_an_installer_that_made_half_an_instance_leaves_no_data_directory(node, 
         "cannot read the output of mariadb's initialisation: {tmp}/mysql.hadb-partial holds no complete instance afterwards",
         tmp=tmp_path,
     ):
-        node.module.initialise(str(datadir), "mariadb", ME)
+        server_instance.initialise(node.host, str(datadir), "mariadb", ME)
     assert not datadir.exists()
-    node.module.discard_partial(str(datadir))
+    server_instance.discard_partial(node.host, str(datadir))
     assert list(tmp_path.iterdir()) == []
 
 
@@ -115,7 +106,7 @@ def test_mysql_s_root_gets_in_by_the_socket_before_the_instance_has_its_name(nod
         "start-stop-daemon": lambda argv: serving(tmp_path),
     }
     node.answers["'datadir'"] = (0, f'{{"datadir": "{tmp_path}/mysql.hadb-partial/"}}\n', "")
-    node.module.initialise(str(tmp_path / "mysql"), "mysql", ME)
+    server_instance.initialise(node.host, str(tmp_path / "mysql"), "mysql", ME)
     words = [argv[0] for argv in node.ran]
     assert words.index("start-stop-daemon") < words.index("sync") and (tmp_path / "mysql").exists()
 
@@ -135,7 +126,7 @@ def test_left_overs_that_a_process_still_uses_are_kept(node, tmp_path):
     process.stdout.readline()
     try:
         with pytest.raises(Refused, match=f"used by process.*{process.pid}"):
-            node.module.discard_partial(str(tmp_path / "mysql"))
+            server_instance.discard_partial(node.host, str(tmp_path / "mysql"))
     finally:
         process.kill()
         process.wait()
@@ -168,7 +159,9 @@ def test_a_server_answers_or_is_not_there_or_is_ill(node, tmp_path):
 def test_a_server_that_runs_is_used(node, tmp_path):
     (tmp_path / "sock").touch()
     node.answers["SELECT"] = (0, '{"datadir": "/dbmnt/mysql/"}\n', "")
-    assert node.module.serve("/dbmnt/mysql", "mariadb", str(tmp_path / "sock")) == str(tmp_path / "sock")
+    assert server_instance.serve(node.host, "/dbmnt/mysql", "mariadb", str(tmp_path / "sock")) == str(
+        tmp_path / "sock"
+    )
 
 
 def test_no_second_server_beside_one_that_does_not_answer(node, tmp_path, monkeypatch):
@@ -180,7 +173,7 @@ def test_no_second_server_beside_one_that_does_not_answer(node, tmp_path, monkey
         tmp=tmp_path,
         pid=os.getpid(),
     ):
-        node.module.serve(str(tmp_path), "mariadb", "/no.sock", str(tmp_path / "pid"))
+        server_instance.serve(node.host, str(tmp_path), "mariadb", "/no.sock", str(tmp_path / "pid"))
 
 
 def test_a_temporary_server_is_started_where_no_cluster_manages_one(node, tmp_path):
@@ -189,7 +182,9 @@ def test_a_temporary_server_is_started_where_no_cluster_manages_one(node, tmp_pa
         "start-stop-daemon": lambda argv: serving(tmp_path),
         "'datadir'": (0, f'{{"datadir": "{tmp_path}"}}\n', ""),
     }
-    assert node.module.serve(str(tmp_path), "mariadb", "/no.sock", "/no.pid") == db_server.SOCKET
+    assert (
+        server_instance.serve(node.host, str(tmp_path), "mariadb", "/no.sock", "/no.pid") == db_server.SOCKET
+    )
     argv = next(argv for argv in node.ran if argv[0] == "start-stop-daemon")
     place = db_server.DIRECTORY
     assert argv == [
@@ -210,7 +205,7 @@ def test_a_temporary_server_that_ends_at_once_says_why(node, tmp_path, log):
 
     node.answers |= {"cibadmin": (102, "", ""), "start-stop-daemon": dies}
     with pytest.raises(Unreadable, match="InnoDB: corrupted" if log else "it wrote no log"):
-        node.module.serve(str(tmp_path), "mysql", "/no.sock", "/no.pid")
+        server_instance.serve(node.host, str(tmp_path), "mysql", "/no.sock", "/no.pid")
 
 
 def test_a_temporary_server_that_never_answers_is_not_waited_for_for_ever(node, tmp_path, monkeypatch):
@@ -218,18 +213,18 @@ def test_a_temporary_server_that_never_answers_is_not_waited_for_for_ever(node, 
         (tmp_path / "run/guard.pid").write_text(str(os.getpid()))
         return 0, "", ""
 
-    monkeypatch.setattr(node.module, "_SECONDS_TO_START", 0.05)
+    monkeypatch.setattr(server_instance, "_SECONDS_TO_START", 0.05)
     node.answers |= {"cibadmin": (102, "", ""), "start-stop-daemon": hangs}
     with refused(
         Unreadable,
         "cannot read the output of the database server: the temporary server did not start within 0 s",
     ):
-        node.module.serve(str(tmp_path), "mariadb", "/no.sock", "/no.pid")
+        server_instance.serve(node.host, str(tmp_path), "mariadb", "/no.sock", "/no.pid")
 
 
 def test_without_cibadmin_no_cluster_manages_anything(node, monkeypatch):
     monkeypatch.setattr(db_client, "which", lambda names: "")
-    assert node.module._cluster_manages("/dbmnt/mysql") is False
+    assert server_instance._cluster_manages(node.host, "/dbmnt/mysql") is False
 
 
 def test_the_temporary_server_is_ended_by_name_and_place(node, tmp_path, monkeypatch):
@@ -241,7 +236,7 @@ def test_the_temporary_server_is_ended_by_name_and_place(node, tmp_path, monkeyp
     try:
         while process.pid not in PrivateServer(db_server.DIRECTORY).pids():
             assert process.poll() is None
-        node.module.release()
+        server_instance.release()
         assert process.wait() in (-signal.SIGTERM, 124, 128 + signal.SIGTERM) and other.poll() is None
     finally:
         other.kill()
@@ -332,23 +327,22 @@ def test_the_installed_programs_are_told(node, monkeypatch):
 
 def test_a_running_server_takes_what_it_can_and_keeps_the_rest(node, monkeypatch):
     monkeypatch.setattr(db_client, "note_online", lambda socket, names: [waiting.pop(name) for name in names])
-    online = load("_modules/dbinstance_online.py", salt={"cmd.run_all": node.run_all})
     waiting = {
         "max_connections": {"file": "500", "in_force": "151"},
         "performance_schema": {"file": "ON", "in_force": "OFF"},
     }
-    online.__salt__["dbinstance.pending"] = lambda *asked: dict(waiting)
+    monkeypatch.setattr(server, "pending", lambda *asked: dict(waiting))
     node.answers["`max_connections` = 500"] = (0, "", "")
     node.answers["`performance_schema`"] = (
         1,
         "",
         "ERROR 1238 (HY000) at line 2: Variable is a read only variable",
     )
-    settled = online.settle()
+    settled = node.module.settle()
     assert (list(settled["done"]), list(settled["left"])) == (["max_connections"], ["performance_schema"])
     node.answers["`performance_schema`"] = (1, "", NOBODY_THERE)
     with pytest.raises(CommandFailed):
-        online.settle()
+        node.module.settle()
     waiting = {"error": "The database does not run on this node."}
     with pytest.raises(Refused, match="does not run on this node"):
-        online.settle()
+        node.module.settle()

@@ -10,6 +10,8 @@ from inline_snapshot import snapshot
 from hadb_core.database import db_datadir
 from hadb_core.effects import db_client
 from hadb_core.errors import HadbError
+from hadb_core.host import Host
+from hadb_core.ops import server, server_instance
 from support import load
 
 DATADIR, MOUNT = "/dbmnt/mysql", "/dbmnt"
@@ -24,7 +26,13 @@ class World:
     """A node with a volume; effects act on it, ``did`` holds those that change or start something."""
 
     def __init__(
-        self, *, mounted: bool = True, instance: bool = False, running: bool = False, **changed: Any
+        self,
+        monkeypatch: pytest.MonkeyPatch,
+        *,
+        mounted: bool = True,
+        instance: bool = False,
+        running: bool = False,
+        **changed: Any,
     ) -> None:
         self.place = {
             "mounted": mounted,
@@ -38,6 +46,13 @@ class World:
             self._make()
         self.running, self.temporary, self.did = running, False, []
         self.release_fails = False
+        monkeypatch.setattr(server, "ping", lambda _host, socket, datadir: self.running)
+        monkeypatch.setattr(
+            server_instance, "place", lambda datadir, mount_point: db_datadir.Place(**self.place)
+        )
+        monkeypatch.setattr(server_instance, "user_id", lambda user: 3306)
+        for operation in (self.initialise, self.discard_partial, self.serve, self.release):
+            monkeypatch.setattr(server_instance, operation.__name__, operation)
 
     def _make(self) -> None:
         self.place |= {
@@ -46,15 +61,15 @@ class World:
             "owner": 3306,
         }
 
-    def initialise(self, **args: Any) -> None:
+    def initialise(self, _host: Host, **args: Any) -> None:
         self.did.append("initialise")
         self._make()
 
-    def discard_partial(self, datadir: str) -> None:
+    def discard_partial(self, _host: Host, datadir: str) -> None:
         self.did.append("discard_partial")
         self.place["partial"] = False
 
-    def serve(self, *args: str) -> str:
+    def serve(self, _host: Host, *args: str) -> str:
         self.did.append("serve")
         self.temporary = not self.running
         return "/run/mysqld/mysqld.sock" if self.running else "/run/hadb/database/mysqld.sock"
@@ -70,19 +85,17 @@ class World:
 
     def states(self, test: bool, passwords: bool = True) -> Any:
         pillar = {"hadb": {"database": {"accounts": {"nova": {"password": "x"} if passwords else {}}}}}
-        return load("_states/dbinstance.py", opts={"test": test}, pillar=pillar, salt={
-            "dbinstance.place": lambda datadir, mount_point: dict(self.place), "dbinstance.user_id": lambda user: 3306,
-            "dbinstance.initialise": self.initialise, "dbinstance.discard_partial": self.discard_partial,
-            "dbinstance.ping": lambda socket, datadir: self.running, "dbinstance.serve": self.serve,
-            "dbinstance.release": self.release, "cmd.run_all": self.run_all})  # fmt: skip
+        return load(
+            "_states/dbinstance.py", opts={"test": test}, host=Host(run_all=self.run_all, pillar=pillar)
+        )
 
     def content(self, test: bool, **how: Any) -> dict[str, Any]:
         return self.states(test, **how).content_present(DATADIR, MOUNT, "mariadb", **CONTENT)
 
 
 @pytest.mark.parametrize("partial", [False, True])
-def test_an_instance_is_made_once_and_predicted_exactly(partial):
-    world = World(partial=partial)
+def test_an_instance_is_made_once_and_predicted_exactly(partial, monkeypatch):
+    world = World(monkeypatch, partial=partial)
     predicted = world.states(True).initialised(DATADIR, MOUNT, "mariadb")
     assert predicted["result"] is None and world.did == []
     real = world.states(False).initialised(DATADIR, MOUNT, "mariadb")
@@ -91,15 +104,15 @@ def test_an_instance_is_made_once_and_predicted_exactly(partial):
     assert world.states(False).initialised(DATADIR, MOUNT, "mariadb")["changes"] == {}
 
 
-def test_an_instance_is_made_only_on_the_mounted_volume():
-    world = World(mounted=False)
+def test_an_instance_is_made_only_on_the_mounted_volume(monkeypatch):
+    world = World(monkeypatch, mounted=False)
     assert world.states(True).initialised(DATADIR, MOUNT, "mariadb")["result"] is None
     assert world.states(False).initialised(DATADIR, MOUNT, "mariadb")["result"] is False
     assert world.did == []
 
 
-def test_a_test_run_before_there_is_an_instance_predicts_all_of_it():
-    world = World(mounted=False)
+def test_a_test_run_before_there_is_an_instance_predicts_all_of_it(monkeypatch):
+    world = World(monkeypatch, mounted=False)
     predicted = world.content(True)
     assert world.did == []
     assert {"database nova", "database glance", "account nova@%", "grant of nova@% on nova"} <= set(
@@ -107,14 +120,14 @@ def test_a_test_run_before_there_is_an_instance_predicts_all_of_it():
     )
 
 
-def test_a_test_run_starts_no_server_and_says_that_nothing_is_known():
-    world = World(instance=True)
+def test_a_test_run_starts_no_server_and_says_that_nothing_is_known(monkeypatch):
+    world = World(monkeypatch, instance=True)
     predicted = world.content(True)
     assert (world.did, predicted["changes"]["contents"]["old"]) == snapshot(([], "unknown, no server runs"))
 
 
-def test_an_account_without_a_password_fails_before_anything_is_started():
-    world = World(instance=True)
+def test_an_account_without_a_password_fails_before_anything_is_started(monkeypatch):
+    world = World(monkeypatch, instance=True)
     ret = world.content(False, passwords=False)
     assert (
         ret["result"] is False
@@ -123,8 +136,8 @@ def test_an_account_without_a_password_fails_before_anything_is_started():
     )
 
 
-def test_a_temporary_server_that_stays_fails_the_state():
-    world = World(instance=True)
+def test_a_temporary_server_that_stays_fails_the_state(monkeypatch):
+    world = World(monkeypatch, instance=True)
     world.release_fails = True
     ret = world.content(False)
     assert ret["result"] is False and "did not stop" in ret["comment"]
@@ -133,7 +146,7 @@ def test_a_temporary_server_that_stays_fails_the_state():
 @pytest.mark.parametrize("running", [True, False])
 def test_only_a_temporary_server_is_ended_also_when_a_step_fails(running, monkeypatch):
     monkeypatch.setattr(db_client, "which", lambda names: f"/usr/bin/{names[0]}")
-    world = World(instance=True, running=running)
+    world = World(monkeypatch, instance=True, running=running)
     ret = world.content(False)
     assert ret["result"] is False and "ERROR 1044" in ret["comment"]
     assert world.did == ["serve"] + ["release"] * (not running)

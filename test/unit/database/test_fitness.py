@@ -12,7 +12,7 @@ from inline_snapshot import snapshot
 
 from hadb_core.checks import table
 from hadb_core.database import db_fitness, pem
-from support import load
+from hadb_core.ops import server_tls
 
 HERE = "mariadb  Ver 15.1 Distrib 10.11.18-MariaDB, for debian-linux-gnu (x86_64) using  EditLine wrapper"
 
@@ -142,6 +142,6 @@ def test_a_login_from_anywhere_is_chosen(tmp_path: Path) -> None:
 def test_the_issuer_of_the_servers_certificate_is_read(tmp_path: Path) -> None:
     (tmp_path / "cert.pem").write_text(certificates.issue("ours").certificate)
     (tmp_path / "my.cnf").write_text(f"[mysqld]\nssl_cert = {tmp_path}/cert.pem\n")
-    read = load("_modules/dbnode.py").certificates
+    read = server_tls.certificates
     assert read(str(tmp_path / "my.cnf")) == {"ssl_cert": "CN=ours"}
     assert read(str(tmp_path / "none.cnf")) == {}

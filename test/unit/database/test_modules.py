@@ -1,4 +1,4 @@
-"""The loader files: what they ask, what they refuse, what they do with answers they do not know."""
+"""The operations and states of a database node: what they ask, what they refuse, what they do with answers they do not know."""
 
 from __future__ import annotations
 
@@ -6,14 +6,18 @@ import os
 import pwd
 from collections.abc import Callable
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pytest
 from inline_snapshot import snapshot
 
-from hadb_core.database import db_node
-from hadb_core.effects import db_client
+from hadb_core import files
+from hadb_core.database import db_apparmor, db_node
+from hadb_core.effects import accounts, db_client, places
 from hadb_core.errors import CommandFailed, NotReady, Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import server_instance, server_node, server_trial
 from refusal import refused
 from support import load
 
@@ -35,12 +39,12 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("cluster")
 def test_no_temporary_server_where_the_cluster_manages_the_database() -> None:
     run_all = _run_all(0, "<primitive/>")
-    module = load("_modules/dbinstance.py", salt={"cmd.run_all": run_all})
+    host = Host(run_all=run_all)
     with refused(
         Refused,
         "the cluster manages the database, and it does not run on this node. What to do: run this where it runs, or start it: crm resource start",
     ):
-        module.serve("/dbmnt/mysql", "mariadb", "/nonexistent.sock", "/nonexistent.pid")
+        server_instance.serve(host, "/dbmnt/mysql", "mariadb", "/nonexistent.sock", "/nonexistent.pid")
     ((program, *_, query),) = run_all.asked  # type: ignore[attr-defined]
     assert program == "/usr/sbin/cibadmin" and "@value='/dbmnt/mysql'" in query
 
@@ -48,15 +52,15 @@ def test_no_temporary_server_where_the_cluster_manages_the_database() -> None:
 @pytest.mark.usefixtures("cluster")
 @pytest.mark.parametrize("code", [102, 105])  # no cluster here, no such primitive: cibadmin 2.1.5 and 3.0.0
 def test_a_blank_node_has_no_cluster_that_manages(code: int) -> None:
-    module = load("_modules/dbinstance.py", salt={"cmd.run_all": _run_all(code)})
-    assert module._cluster_manages("/dbmnt/mysql") is False
+    host = Host(run_all=_run_all(code))
+    assert server_instance._cluster_manages(host, "/dbmnt/mysql") is False
 
 
 @pytest.mark.usefixtures("cluster")
 def test_an_unknown_answer_of_the_cluster_is_not_a_no() -> None:
-    module = load("_modules/dbinstance.py", salt={"cmd.run_all": _run_all(124, err="timed out")})
+    host = Host(run_all=_run_all(124, err="timed out"))
     with pytest.raises(CommandFailed):
-        module._cluster_manages("/dbmnt/mysql")
+        server_instance._cluster_manages(host, "/dbmnt/mysql")
 
 
 def test_without_a_client_program_the_error_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -72,11 +76,11 @@ def test_units_are_asked_for_at_once(monkeypatch: pytest.MonkeyPatch, tmp_path: 
     run_all = _run_all(
         0, "inactive\n\nactive\n"
     )  # systemctl show --property=ActiveState --value, systemd 257
-    module = load("_modules/dbnode.py", salt={"cmd.run_all": run_all})
-    monkeypatch.setattr(module, "_UNITS", tmp_path)
-    monkeypatch.setattr(module, "_RUNNING", tmp_path)
+    host = Host(run_all=run_all)
+    monkeypatch.setattr(server_node, "_LOCAL_UNITS", tmp_path)
+    monkeypatch.setattr(server_node, "_RUNTIME_UNITS", tmp_path)
     (tmp_path / "a.service").symlink_to("/dev/null")
-    assert module.units(["a.service", "b.service"]) == {
+    assert load("_modules/dbnode.py", host=host).units(["a.service", "b.service"]) == {
         "a.service": {"masked": True, "active": False},
         "b.service": {"masked": False, "active": True},
     }
@@ -86,66 +90,70 @@ def test_units_are_asked_for_at_once(monkeypatch: pytest.MonkeyPatch, tmp_path: 
 def test_a_unit_by_which_pacemaker_starts_the_database_is_known(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    module = load("_modules/dbnode.py")
-    monkeypatch.setattr(module, "_RUNNING", tmp_path)
-    monkeypatch.setattr(module, "CIB_FILE", tmp_path / "cib.xml")
-    assert module.unit_of_cluster() == {"needed": "", "started": False}
+    monkeypatch.setattr(server_node, "_RUNTIME_UNITS", tmp_path)
+    monkeypatch.setattr(server_node, "CIB_FILE", tmp_path / "cib.xml")
+    assert server_node.unit_of_cluster() == {"needed": "", "started": False}
     mode = '<crm_config><cluster_property_set><nvpair name="maintenance-mode" value="{}"/></cluster_property_set></crm_config>'
     server = '<resources><group><primitive id="s" class="systemd" type="mariadb"/></group></resources>'
     for value, needed in (("off", "mariadb.service"), ("on", "")):
         (tmp_path / "cib.xml").write_text(
             f"<cib><configuration>{mode.format(value)}{server}</configuration></cib>"
         )
-        assert module.unit_of_cluster()["needed"] == needed
+        assert server_node.unit_of_cluster()["needed"] == needed
     (tmp_path / "mariadb.service.d").mkdir()
     (tmp_path / "mariadb.service.d/50-pacemaker.conf").touch()
-    assert module.unit_of_cluster()["started"]
+    assert server_node.unit_of_cluster()["started"]
 
 
 def test_a_missing_answer_about_a_unit_is_an_error(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    module = load("_modules/dbnode.py", salt={"cmd.run_all": _run_all(0, "inactive\n")})
-    monkeypatch.setattr(module, "_RUNNING", tmp_path)
+    host = Host(run_all=_run_all(0, "inactive\n"))
+    monkeypatch.setattr(server_node, "_RUNTIME_UNITS", tmp_path)
     with refused(Unreadable, "cannot read the output of systemctl show: 1 answers for 2 units"):
-        module.units(["a.service", "b.service"])
+        load("_modules/dbnode.py", host=host).units(["a.service", "b.service"])
 
 
 def test_an_override_of_a_unit_by_a_file_is_not_a_mask(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    module = load("_modules/dbnode.py", salt={"cmd.run_all": _run_all(0, "inactive\n")})
-    monkeypatch.setattr(module, "_UNITS", tmp_path)
+    host = Host(run_all=_run_all(0, "inactive\n"))
+    monkeypatch.setattr(server_node, "_LOCAL_UNITS", tmp_path)
     (tmp_path / "mariadb.service").write_text("[Service]")
-    assert module.units(["mariadb.service"])["mariadb.service"]["masked"] is False
+    assert (
+        load("_modules/dbnode.py", host=host).units(["mariadb.service"])["mariadb.service"]["masked"] is False
+    )
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 def test_a_file_is_replaced_whole_and_readable_by_the_server_alone(tmp_path: Path) -> None:
-    module = load("_modules/dbnode.py")
     path = tmp_path / "hadb/my.cnf"
     for text in ("[mysqld]\n", "[mysqld]\nport = 3306\n"):
-        module.write(str(path), text, "nobody")
-        assert module.read(str(path)) == text
+        server_node.write(Host(), str(path), text, "nobody")
+        assert files.read(str(path)) == text
     assert (path.stat().st_mode & 0o777, path.stat().st_gid) == (0o640, pwd.getpwnam("nobody").pw_gid)
     assert sorted(one.name for one in path.parent.iterdir()) == ["my.cnf", "my.cnf.before-hadb"]
-    assert module.read(str(tmp_path / "missing")) is None
+    assert files.read(str(tmp_path / "missing")) is None
 
 
-def _state(function: str, test: bool, salt: dict[str, Any], **kwargs: Any) -> dict[str, Any]:
-    module = load("_states/dbnode.py", salt=salt, opts={"test": test})
-    return getattr(module, function)(**kwargs)
+def _state(
+    function: str, test: bool, stand_ins: dict[tuple[ModuleType, str], Any], **kwargs: Any
+) -> dict[str, Any]:
+    with pytest.MonkeyPatch.context() as patch:
+        for (module, name), stand_in in stand_ins.items():
+            patch.setattr(module, name, stand_in)
+        return getattr(load("_states/dbnode.py", opts={"test": test}), function)(**kwargs)
 
 
 @pytest.mark.parametrize("test", [True, False])
 def test_masking_reports_the_same_in_a_test_run(test: bool) -> None:
     masked: list[str] = []
-    salt = {
-        "dbnode.unit_of_cluster": lambda: {"needed": "", "started": False},
-        "dbnode.units": lambda names: {
+    stand_ins = {
+        (server_node, "unit_of_cluster"): lambda: {"needed": "", "started": False},
+        (server_node, "units"): lambda _host, names: {
             name: {"masked": name in masked, "active": False} for name in names or db_node.UNITS
         },
-        "dbnode.mask": lambda unit: masked.extend(unit),
+        (server_node, "mask"): lambda _host, unit: masked.extend(unit),
     }
-    ret = _state("units_masked", test, salt, name="x")
+    ret = _state("units_masked", test, stand_ins, name="x")
     assert ret["result"] is (None if test else True)
     assert list(ret["changes"]) == [f"unit {unit}" for unit in db_node.UNITS]
     assert masked == ([] if test else list(db_node.UNITS))
@@ -162,7 +170,7 @@ def test_a_weakened_setting_fails_the_state_before_the_file_is_read() -> None:
 def test_an_unconfined_server_needs_no_rules() -> None:
     facts = {"enabled": True, "profiles": {}, "local": ""}
     ret = _state(
-        "apparmor_permits", False, {"dbnode.apparmor_facts": lambda *_: facts}, name="x", flavour="mariadb",
+        "apparmor_permits", False, {(places, "apparmor"): lambda *_, **__: facts}, name="x", flavour="mariadb",
         datadir="/dbmnt/mysql", files=[], config="/etc/hadb/my.cnf",
     )  # fmt: skip
     assert ret["result"] is True and "Nothing confines mariadb" in ret["comment"]
@@ -171,43 +179,43 @@ def test_an_unconfined_server_needs_no_rules() -> None:
 def test_rules_for_mysql_are_written_once() -> None:
     facts = {"enabled": True, "profiles": {}, "local": ""}
 
-    def permit(path: str, text: str, profile: str) -> None:
+    def permit(_host: Host, path: str, text: str, profile: str) -> None:
         facts["local"] = text
 
-    salt = {"dbnode.apparmor_facts": lambda *_: dict(facts), "dbnode.apparmor_permit": permit}
+    stand_ins = {(places, "apparmor"): lambda *_, **__: dict(facts), (server_node, "apparmor_permit"): permit}
     wanted = {"name": "x", "flavour": "mysql", "datadir": "/dbmnt/mysql", "files": ["/run/s"], "config": "/c"}
-    assert _state("apparmor_permits", True, salt, **wanted)["result"] is None
+    assert _state("apparmor_permits", True, stand_ins, **wanted)["result"] is None
     assert facts["local"] == ""
-    assert _state("apparmor_permits", False, salt, **wanted)["changes"]
-    assert _state("apparmor_permits", False, salt, **wanted)["changes"] == {}
+    assert _state("apparmor_permits", False, stand_ins, **wanted)["changes"]
+    assert _state("apparmor_permits", False, stand_ins, **wanted)["changes"] == {}
 
 
 def test_a_profile_is_loaded_again_only_where_apparmor_is_enabled(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     run_all = _run_all()
-    module = load("_modules/dbnode.py", salt={"cmd.run_all": run_all})
-    monkeypatch.setattr(module, "_APPARMOR", tmp_path)
+    host = Host(run_all=run_all)
+    monkeypatch.setattr(places, "KERNEL", tmp_path)
     profile = tmp_path / "usr.sbin.mysqld"
     profile.write_text("profile")
-    module.apparmor_permit(str(tmp_path / "local/usr.sbin.mysqld"), "rules", str(profile))
+    server_node.apparmor_permit(host, str(tmp_path / "local/usr.sbin.mysqld"), "rules", str(profile))
     assert run_all.asked == []  # type: ignore[attr-defined]
     (tmp_path / "profiles").touch()
-    module.apparmor_permit(str(tmp_path / "local/usr.sbin.mysqld"), "rules", str(profile))
+    server_node.apparmor_permit(host, str(tmp_path / "local/usr.sbin.mysqld"), "rules", str(profile))
     assert run_all.asked == [["apparmor_parser", "--replace", "--write-cache", str(profile)]]  # type: ignore[attr-defined]
 
 
 def test_the_accounts_of_this_node_are_told() -> None:
-    found = load("_modules/dbnode.py").identities()
+    found = accounts.identities(None, everyone=True)
     assert tuple(found["users"]["root"]) == (0, 0) and found["groups"]["root"] == 0
 
 
 def test_accounts_and_masks_are_made_by_the_system_s_own_programs() -> None:
     run_all = _run_all()
-    module = load("_modules/dbnode.py", salt={"cmd.run_all": run_all})
-    module.group_add("mysql", 3306)
-    module.user_add("mysql", 3306, 3306, "/var/lib/mysql")
-    module.mask("mariadb.service")
+    host = Host(run_all=run_all)
+    server_node.group_add(host, "mysql", 3306)
+    server_node.user_add(host, "mysql", 3306, 3306, "/var/lib/mysql")
+    server_node.mask(host, "mariadb.service")
     group, user, mask = run_all.asked  # type: ignore[attr-defined]
     assert group == ["groupadd", "--system", "--gid", "3306", "mysql"]
     assert "--no-create-home" in user and user[-3:] == ["--shell", "/bin/false", "mysql"]
@@ -215,18 +223,16 @@ def test_accounts_and_masks_are_made_by_the_system_s_own_programs() -> None:
 
 
 def test_apparmor_s_files_are_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    module = load("_modules/dbnode.py")
-    monkeypatch.setattr(module.places.db_apparmor, "DIRECTORY", str(tmp_path))
-    monkeypatch.setattr(module, "_APPARMOR", tmp_path)
+    monkeypatch.setattr(db_apparmor, "DIRECTORY", str(tmp_path))
     binary = str(tmp_path.resolve() / "bin/mysqld")
-    assert module.apparmor_facts("mysql", binary) == {"enabled": False, "profiles": {}, "local": ""}
+    assert places.apparmor("mysql", tmp_path, binary) == {"enabled": False, "profiles": {}, "local": ""}
     (tmp_path / "local").mkdir()
     (tmp_path / "local/usr.sbin.mysqld").write_text("rules")
     (tmp_path / "usr.sbin.mysqld").write_text(
         profile := f"{binary} {{\n  #include <local/usr.sbin.mysqld>\n}}\n"
     )
     (tmp_path / "profiles").touch()
-    assert module.apparmor_facts("mysql", binary) == {
+    assert places.apparmor("mysql", tmp_path, binary) == {
         "enabled": True,
         "profiles": {"usr.sbin.mysqld": profile},
         "local": "rules",
@@ -234,10 +240,9 @@ def test_apparmor_s_files_are_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
 
 
 def test_a_file_that_cannot_be_written_leaves_no_draft(tmp_path: Path) -> None:
-    module = load("_modules/dbnode.py")
     (tmp_path / "taken").mkdir()
     with pytest.raises(IsADirectoryError):
-        module.write(str(tmp_path / "taken"), "text")
+        server_node.write(Host(), str(tmp_path / "taken"), "text")
     assert [path.name for path in tmp_path.iterdir()] == ["taken"]
 
 
@@ -245,17 +250,17 @@ def test_a_file_that_cannot_be_written_leaves_no_draft(tmp_path: Path) -> None:
 def test_the_account_of_the_server_is_made_once(test: bool) -> None:
     users: dict[str, Any] = {"root": (0, 0)}
     groups = {"root": 0}
-    salt = {
-        "dbnode.identities": lambda _wanted: {"users": users, "groups": groups},
-        "dbnode.group_add": lambda name, gid: groups.update({name: gid}),
-        "dbnode.user_add": lambda name, uid, gid, home: users.update({name: (uid, gid)}),
+    stand_ins = {
+        (accounts, "identities"): lambda _wanted, everyone: {"users": users, "groups": groups},
+        (server_node, "group_add"): lambda _host, name, gid: groups.update({name: gid}),
+        (server_node, "user_add"): lambda _host, name, uid, gid, home: users.update({name: (uid, gid)}),
     }
     wanted = {"name": "mysql", "group": "mysql", "uid": 3306, "gid": 3306, "home": "/x"}
-    ret = _state("identity_present", test, salt, **wanted)
+    ret = _state("identity_present", test, stand_ins, **wanted)
     assert list(ret["changes"]) == ["group mysql", "user mysql"]
     assert (ret["result"], "mysql" in users) == ((None, False) if test else (True, True))
     if not test:
-        assert _state("identity_present", False, salt, **wanted)["changes"] == {}
+        assert _state("identity_present", False, stand_ins, **wanted)["changes"] == {}
 
 
 CONFIGURED: dict[str, Any] = {
@@ -265,28 +270,35 @@ CONFIGURED: dict[str, Any] = {
 
 
 class Files:
-    """``dbnode.read`` and ``write``, and a server with an opinion of the option file."""
+    """A node's files, and a server with an opinion of the option file."""
 
     def __init__(self, *faults: str) -> None:
         self.files: dict[str, str] = {}
         self.faults, self.started = list(faults), []  # type: list[str], list[bool]
 
     def judge(
-        self, text: str, flavour: str, binary: str, settings: dict[str, Any], start: bool, **_: str
+        self,
+        _host: Host,
+        text: str,
+        flavour: str,
+        binary: str,
+        settings: dict[str, Any],
+        start: bool,
+        **_: str,
     ) -> list[str]:
         assert (flavour, binary, settings) == ("mariadb", "/usr/sbin/mysqld", {"x": 1}) and "x = 1" in text
         self.started.append(start)
         return self.faults
 
     def state(self, test: bool) -> dict[str, Any]:
-        salt = {
-            "dbnode.read": self.files.get,
-            "dbnode.write": lambda path, text, user: self.files.update({path: text}),
-            "dbtrial.faults": self.judge,
+        stand_ins = {
+            (files, "read"): self.files.get,
+            (server_node, "write"): lambda _host, path, text, user: self.files.update({path: text}),
+            (server_trial, "faults"): self.judge,
         }
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr("hadb_core.effects.server_paths.is_private", lambda *_: True)
-            return _state("configured", test, salt, **CONFIGURED)
+            return _state("configured", test, stand_ins, **CONFIGURED)
 
 
 def test_an_option_file_is_written_once_and_says_when_it_counts() -> None:
@@ -340,8 +352,8 @@ def test_without_a_server_the_settings_are_checked_later() -> None:
     def judge(*_: Any, **__: Any) -> list[str]:
         raise NotReady("no mariadb server is installed")
 
-    salt = {"dbnode.read": lambda path: None, "dbtrial.faults": judge}
-    ret = _state("configured", True, salt, **CONFIGURED)
+    stand_ins = {(files, "read"): lambda path: None, (server_trial, "faults"): judge}
+    ret = _state("configured", True, stand_ins, **CONFIGURED)
     assert (ret["result"], ret["comment"]) == snapshot(
         (
             None,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import getpass
 import socket
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,9 @@ from inline_snapshot import snapshot
 from hadb_core.database import db_server, db_trial
 from hadb_core.effects import db_client, option_trial
 from hadb_core.errors import CommandFailed, Refused, Unreadable
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import server as server_ops
+from hadb_core.ops import server_trial
 
 CONFIG = """[mysqld]
 user = {user}
@@ -31,6 +34,8 @@ PILLAR = {
     "sql_mode": "FOO",
     "log_bin": "/no/such/bin",
 }
+NO_PROGRAMS = Host(run_all=lambda argv, **_: pytest.fail(f"ran {argv}"))
+NO_ACCOUNTS = replace(NO_PROGRAMS, document=lambda: {"database": {"accounts": {}}})
 
 
 class Server:
@@ -60,13 +65,12 @@ def judged(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., lis
     def judge(
         run_all: Any, memory: str = "MemTotal:  1048576 kB\n", config: str = CONFIG, **how: Any
     ) -> list[str]:
-        module = load("_modules/dbtrial.py", salt={"cmd.run_all": run_all})
         (tmp_path / "meminfo").write_text(memory)
         monkeypatch.setattr(option_trial, "MEMORY", str(tmp_path / "meminfo"))
         monkeypatch.setattr(option_trial, "_ACCEPTED", str(tmp_path / "accepted"))
         monkeypatch.setattr(option_trial, "PACKAGES", str(tmp_path / "packages"))
         text = config.format(user=getpass.getuser(), data=tmp_path)
-        found: list[str] = module.faults(text, settings=PILLAR, **how)
+        found: list[str] = server_trial.faults(Host(run_all=run_all), text, settings=PILLAR, **how)
         assert not (tmp_path / "run").exists()
         return found
 
@@ -140,32 +144,35 @@ def test_without_room_nothing_is_tried(
 def test_the_pillar_is_judged_before_its_file_is_there(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    module = load("_modules/dbtrial.py")
     database = {
         "flavour": "mariadb", "binary": "/b", "datadir": "/d/m", "socket": "/s", "pid_file": "/p", "error_log": "/l",
         "port": 3306, "bind_address": "::", "settings": {"x": 1}, "user": {"name": "mysql"}, "config_file": str(tmp_path / "c"),
     }  # fmt: skip
     asked: list[tuple[Any, ...]] = []
-    monkeypatch.setattr(module, "faults", lambda *given: asked.append(given) or ["no"])
+    monkeypatch.setattr(
+        server_trial, "faults", lambda _host, *given, **how: asked.append((*given, how)) or ["no"]
+    )
     document = {"database": database, "backup": {}, "storage": {"filesystem": {"mount_point": "/d"}}}
-    assert module.of_pillar(document) == ["no"]
-    (text, *rest) = asked[0]
-    assert "x = 1" in text and rest == ["mariadb", "/b", {"x": 1}, True, str(tmp_path / "c"), "/d"]
+    assert server_trial.of_pillar(NO_PROGRAMS, document) == ["no"]
+    (text, *rest, how) = asked[0]
+    assert "x = 1" in text and rest == ["mariadb", "/b", {"x": 1}]
+    assert how == {"start": True, "path": str(tmp_path / "c"), "mount_point": "/d"}
     (tmp_path / "c").write_text(text)
-    module.of_pillar(document)
-    assert asked[1][4] is False
+    server_trial.of_pillar(NO_PROGRAMS, document)
+    assert asked[1][4]["start"] is False
     monkeypatch.undo()
     monkeypatch.setattr(db_client, "which", lambda names: "")
-    assert load("_modules/dbtrial.py", salt={"cmd.run_all": None}).of_pillar(document) == []
+    assert server_trial.of_pillar(NO_PROGRAMS, document) == []
 
 
 def test_a_named_time_zone_is_looked_up_where_the_database_runs(
-    judged: Callable[..., list[str]], tmp_path: Path
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    module = load("_modules/dbtrial.py", salt={
-        "hadb.document": lambda: {"vips": {"a": {"address": "v"}}, "database": {"port": 1, "accounts": {"nova": {}}}},
-        "dbinstance.reachable": lambda *_, zone: {"ok": True, "known": int(zone == "Europe/Berlin")},
-    })  # fmt: skip
+    document = {"vips": {"a": {"address": "v"}}, "database": {"port": 1, "accounts": {"nova": {}}}}
+    host = replace(NO_PROGRAMS, document=lambda: document)
+    monkeypatch.setattr(
+        server_ops, "reachable", lambda *_, zone: {"ok": True, "known": int(zone == "Europe/Berlin")}
+    )
     chosen = {"socket": "/nonexistent"}
     for zone, known in {
         "": True,
@@ -174,11 +181,16 @@ def test_a_named_time_zone_is_looked_up_where_the_database_runs(
         "Europe/Berlin": True,
         "Europe/Brelin": False,
     }.items():
-        assert module._zone_is_known({**chosen, "default_time_zone": zone}, str(tmp_path / "c")) is known
+        assert (
+            server_trial._zone_is_known(host, {**chosen, "default_time_zone": zone}, str(tmp_path / "c"))
+            is known
+        )
     (tmp_path / "c").write_text("[mysqld]\ndefault_time_zone = Europe/Brelin\n")
-    assert module._zone_is_known({**chosen, "default_time_zone": "Europe/Brelin"}, str(tmp_path / "c"))
+    assert server_trial._zone_is_known(
+        host, {**chosen, "default_time_zone": "Europe/Brelin"}, str(tmp_path / "c")
+    )
     assert (
-        load("_modules/dbtrial.py")._zone_is_known({**chosen, "default_time_zone": "UTC"}, "/nonexistent")
+        server_trial._zone_is_known(NO_ACCOUNTS, {**chosen, "default_time_zone": "UTC"}, "/nonexistent")
         is False
     )
 
@@ -211,4 +223,4 @@ def test_an_option_file_needs_no_socket(judged, tmp_path):
     (tmp_path / "mysql").mkdir()
     bare = "[mysqld]\nuser = {user}\ndatadir = {data}\n"
     assert judged(Server().run_all, config=bare, path=str(old)) == []
-    assert load("_modules/dbtrial.py")._zone_is_known({"default_time_zone": "UTC"}, str(old)) is False
+    assert server_trial._zone_is_known(NO_ACCOUNTS, {"default_time_zone": "UTC"}, str(old)) is False
