@@ -13,12 +13,18 @@ from hadb_core.checks import bond, host, run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
-from hadb_core.findings import Finding, ReturnedFinding
+from hadb_core.findings import Finding, Objection, ReturnedFinding
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import interfaces, services
 from hadb_core.process import RunAll
 
 _OF_PROBES = [row for row in table.CHECKS if row.every is table.By.PROBES and row.code in table.DECISIVE]
+
+
+class Refusal(Objection, total=False):
+    """Why a host cannot take a new cluster, with the ``code`` of the finding where it is one."""
+
+    code: str
 
 
 def node(run_all: RunAll, document: Mapping[str, Any], pillar: Mapping[str, Any] | None = None) -> Node:
@@ -71,7 +77,7 @@ def against_a_move(run_all: RunAll) -> list[ReturnedFinding]:
     return [table.returned(one) for pair in functions.items() for one in run.attempt(*pair, here).found]
 
 
-def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str]]:
+def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[Refusal]:
     """Return why this host cannot take a new cluster. One that has its volume is only warned."""
     storage, cib = document["storage"], files.read(resources.CIB_FILE)
     if cib and resources.owns_volume(cib, storage["vg"], storage["filesystem"]["mount_point"]):
@@ -83,8 +89,8 @@ def refusals(run_all: RunAll, document: Mapping[str, Any]) -> list[dict[str, str
         timeouts.OF_VOLUME, timeouts.of_pillar(document)._replace(path_failover=seconds)
     )
     found += _token_below_own_bond(document)
-    return [{"code": one.code, "found": one.found, "remedy": one.remedy} for one in found] + [
-        {"found": f"on {socket.gethostname()}, {one.reason}", "remedy": one.remedy}
+    return [Refusal(code=one.code, found=one.found, remedy=one.remedy) for one in found] + [
+        Refusal(found=f"on {socket.gethostname()}, {one.reason}", remedy=one.remedy)
         for one in host.refusals(run_all, document)
     ]
 

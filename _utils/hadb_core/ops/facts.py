@@ -12,7 +12,7 @@ from hadb_core.checks import fresh
 from hadb_core.database import db_audit, db_config, db_settings, db_tls
 from hadb_core.effects import attributes, db_client, db_contents, db_drain
 from hadb_core.errors import HadbError, Refused
-from hadb_core.findings import Error
+from hadb_core.findings import Error, Objection, ReturnedFinding
 from hadb_core.host import Host, remote
 from hadb_core.ops import (
     backups,
@@ -28,16 +28,20 @@ from hadb_core.ops import (
     volume,
 )
 from hadb_core.ops import server as server_ops
+from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import access
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
 from hadb_core.settings import Document
+from hadb_core.status.forecast import Takeover
+from hadb_core.storage.sbd import SbdStatus
+from hadb_core.storage.storage_volume import Volume
 
 
 class LastBackup(TypedDict):
     """The topic ``backup``: how the last one ended, and why the binlog is not archived."""
 
-    last: dict[str, Any]
+    last: dict[str, str]
     unsaved: list[str]
 
 
@@ -45,9 +49,9 @@ class Switchover(TypedDict, total=False):
     """A node's share of the checks before a move: the first two keys on the active node, else the others."""
 
     is_drained: bool
-    against_a_move: list[dict[str, Any]]
-    takeover: dict[str, Any] | Error
-    unfit: list[dict[str, Any]] | Error
+    against_a_move: list[ReturnedFinding]
+    takeover: Takeover | Error
+    unfit: list[ReturnedFinding] | Error
 
 
 class Facts(TypedDict, total=False):
@@ -64,22 +68,22 @@ class Facts(TypedDict, total=False):
     cipher_zero: fencing_facts.CipherZero | Error
     clients: list[dict[str, Any]] | Error
     clock: float | Error
-    cluster: dict[str, Any] | Error
-    configuration: list[dict[str, str]] | Error
+    cluster: ClusterStatus | Error
+    configuration: list[Objection] | Error
     corosync: dict[str, Any] | Error
     feature_set: str | Error
     fenced: fencing_facts.LastFencing | Error
-    luns: list[dict[str, Any]] | Error
+    luns: list[storage_facts.CheckedLun] | Error
     offsite: str | Error
-    reservations: dict[str, dict[str, Any]] | Error
-    sbd: dict[str, Any] | Error
+    reservations: dict[str, storage_facts.LunReservations] | Error
+    sbd: SbdStatus | Error
     settings: list[str] | Error
     switchover: Switchover | Error
     system: system_facts.System | Error
-    takeover: dict[str, Any] | Error
+    takeover: Takeover | Error
     top: list[str] | Error
-    unfit: list[dict[str, Any]] | Error
-    volume: dict[str, Any] | Error
+    unfit: list[ReturnedFinding] | Error
+    volume: Volume | Error
 
 
 @remote("hadb.facts")
@@ -161,7 +165,7 @@ def _logins(host: Host, settings: Document) -> list[dict[str, Any]]:
     ]
 
 
-def _objections(host: Host, settings: Document) -> list[dict[str, str]]:
+def _objections(host: Host, settings: Document) -> list[Objection]:
     return [*cib.objections(host, settings), *fresh.refusals(host.run_all, settings)]
 
 

@@ -2,18 +2,31 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from hadb_core.effects import block, write_protection
+from hadb_core.findings import Objection
 from hadb_core.host import Host
 from hadb_core.ops import volume
 from hadb_core.settings import Document, Storage
 from hadb_core.storage import read_only, reservation
+from hadb_core.storage.block_lun import Lun, Reservations
 
 
-def luns(host: Host, storage: Storage) -> list[dict[str, Any]]:
+class CheckedLun(Lun, total=False):
+    """A LUN with what decides whether it, or another one, can join the volume group."""
+
+    sector_size: int
+    read_only: list[Objection]
+
+
+class LunReservations(Reservations):
+    """A LUN's reservations, and how many paths this node has to it."""
+
+    paths: int
+
+
+def luns(host: Host, storage: Storage) -> list[CheckedLun]:
     """Return all LUNs. While one has yet to join the volume group, the pillar's also say whether it can."""
-    seen = volume.luns(host)
+    seen: list[CheckedLun] = [{**lun} for lun in volume.luns(host)]
     wanted = {one["wwid"]: one for one in storage["luns"]}
     ours = [lun for lun in seen if lun["wwid"] in wanted and lun["paths"] and "error" not in lun]
     # A blank node that replaces a lost one has no lvm2 to name the group.
@@ -31,7 +44,7 @@ def luns(host: Host, storage: Storage) -> list[dict[str, Any]]:
     return seen
 
 
-def reservations(host: Host, settings: Document) -> dict[str, dict[str, Any]]:
+def reservations(host: Host, settings: Document) -> dict[str, LunReservations]:
     """Return each LUN's reservations, by WWID. Only where the pillar wants any: not every array knows the question."""
     if not reservation.wanted(settings):
         return {}
