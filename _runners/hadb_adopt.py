@@ -11,7 +11,7 @@ import hadb_watch
 from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
-from hadb_core.ops import cib_adoption, survey
+from hadb_core.ops import cib_adoption, existing_cluster
 from hadb_core.orch.progress import summary
 from hadb_core.pillar import document as documents
 from hadb_core.settings import Document
@@ -92,7 +92,7 @@ def _foreseen(master: hadb_remote.Master, settings: Document) -> dict[str, Any]:
         return {"result": "the cluster is hadb's: `salt-run hadb.deploy` does the rest"}
     if found["under_way"]:
         return {"result": "an adoption was interrupted: `salt-run hadb.adopt ... yes=True` resumes it"}
-    of_nodes = master.ask(survey.adoption, minions)().of_all()
+    of_nodes = master.ask(existing_cluster.adoption, minions)().of_all()
     fates = items.joined(of_nodes)
     if not any(found.get(items.HAS_VOLUME) for found in of_nodes.values()):
         raise HadbError(

@@ -9,7 +9,7 @@ import hadb_remote
 import hadb_salt
 from hadb_core import files
 from hadb_core.errors import HadbError, Refused
-from hadb_core.ops import facts, survey
+from hadb_core.ops import existing_cluster, network, survey
 from hadb_core.pillar import discovery, living
 
 __virtualname__ = "hadb"
@@ -55,8 +55,8 @@ def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
     if lacking:
         raise HadbError("\n".join(lacking))
     seen = master.ask(survey.surroundings, minions)().of_all()
-    told = master.ask(survey.living, minions)().of_all()
-    owners = master.ask(facts.answering, {first: first})(discovery.free(seen)).found.get(first, {})
+    told = master.ask(existing_cluster.describe, minions)().of_all()
+    owners = master.ask(network.mac_addresses, {first: first})(discovery.free(seen)).found.get(first, {})
     vip = next((address for address, owner in owners.items() if owner is None), "")
     found = living.pillar(seen, told)
     text = living.commented(_yaml(found)) if found else discovery.pillar(seen, vip)

@@ -70,7 +70,7 @@ def _fetched(master: hadb_remote.Master, node: str, size: int) -> bytes:
     minion = {node: master.nodes()[node]}
     data = b""
     while len(data) < size:
-        answered = master.ask(support_data.collected, minion)(len(data))
+        answered = master.ask(support_data.read_part, minion)(len(data))
         part = base64.b64decode(answered.found.get(node, ""))
         if not part:
             raise HadbError(

@@ -10,7 +10,7 @@ from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
-from hadb_core.ops import cib_adoption, survey, system
+from hadb_core.ops import cib_adoption, existing_cluster, system
 from hadb_core.ops import node as node_ops
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
 from hadb_core.outcome import carry_out, converge
@@ -235,7 +235,7 @@ def adoptable(name, nodes):
         found = answered.found.values()
         if any(one["under_way"] for one in found) or not any(one["goes"] for one in found):
             return _ret(name, not answered.failed, remote.describe_failures(answered.failed) or "The adoption has begun")
-        answered = master.ask(survey.adoption, nodes)()
+        answered = master.ask(existing_cluster.adoption, nodes)()
     except HadbError as error:
         return _ret(name, False, str(error))
     refusals = [remote.describe_failures(answered.failed)] if answered.failed else items.joined(answered.found)[items.REFUSED]

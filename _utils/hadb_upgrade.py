@@ -7,8 +7,7 @@ from typing import NamedTuple
 
 from hadb_core.database import db_config, db_facts
 from hadb_core.errors import HadbError, Refused
-from hadb_core.ops import node as node_ops
-from hadb_core.ops import server, server_online
+from hadb_core.ops import server, server_online, system
 from hadb_core.waiting import polls
 from hadb_pair import BOOTED, Pair, Silent, say
 
@@ -109,7 +108,7 @@ def refuse_unfinished(pair: Pair, node: str) -> None:
     """Raise Refused where a node's packages are still being installed, are half installed, or wait for their reboot."""
     again = f"`salt-run hadb.maintain {node} upgrade=True` finishes that"
     try:
-        is_broken = pair.do(node_ops.half_installed, node)()
+        is_broken = pair.do(system.half_installed, node)()
     except Silent:
         # It may just boot, and the cluster tells whether it could take over.
         return

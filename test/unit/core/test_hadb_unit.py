@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 from salt.state import STATE_INTERNAL_KEYWORDS
 from salt.utils.args import format_call
 
+from hadb_core.host import Host
+from hadb_core.ops import units
 from support import load
 
 WELL = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\nNeedDaemonReload=no\n"
 
 
-def module(out: str, retcode: int = 0) -> Any:
-    """Return the module with what ``systemctl show`` answers."""
+def host(out: str, retcode: int = 0) -> Host:
+    """Return a node with what ``systemctl show`` answers."""
     told = {"retcode": retcode, "stdout": out, "stderr": ""}
-    return load("_modules/hadb_unit.py", salt={"cmd.run_all": lambda argv, **_: told})
+    return Host(run_all=lambda argv, **_: told)
 
 
 @pytest.mark.parametrize(
@@ -27,19 +27,20 @@ def module(out: str, retcode: int = 0) -> Any:
 def test_a_unit_is_well_when_systemd_says_so_of_its_files_of_today(
     change: tuple[str, str], enabled: bool, running: bool
 ) -> None:
-    found = module(WELL.replace(*change)).well("corosync", running=True)
+    found = units.is_enabled(host(WELL.replace(*change)), "corosync", running=True)
     # systemd answers what it is asked for.
     asked = "".join(line for line in WELL.replace(*change).splitlines(True) if "ActiveState" not in line)
-    assert (module(asked).well("corosync"), found) == (enabled, running)
+    assert (units.is_enabled(host(asked), "corosync"), found) == (enabled, running)
 
 
 def test_without_systemd_nothing_is_known_to_be_well() -> None:
-    assert module("", retcode=1).well("corosync") is False
+    assert units.is_enabled(host("", retcode=1), "corosync") is False
 
 
 @pytest.mark.parametrize("well", [True, False])
-def test_only_what_is_not_well_is_left_to_salt(well: bool) -> None:
-    states = load("_states/hadb_unit.py", salt={"hadb_unit.well": lambda name, running=False: well})
+def test_only_what_is_not_well_is_left_to_salt(well: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(units, "is_enabled", lambda *_, **__: well)
+    states = load("_states/hadb_unit.py")
     states.__salt__["service.systemctl_reload"] = lambda: True
     states.__states__ = {
         f"service.{function}": lambda name, function=function, **how: {"by": function, **how}
@@ -50,6 +51,14 @@ def test_only_what_is_not_well_is_left_to_salt(well: bool) -> None:
         assert (
             done == {"by": function, **how} if not well else (done["result"], done["changes"]) == (True, {})
         )
+
+
+@pytest.mark.parametrize("test", [True, False])
+def test_a_unit_gets_its_signal_unless_it_is_a_test_run_and_need_not_run(test: bool) -> None:
+    ran = []
+    stopped = Host(run_all=lambda argv, **_: ran.append(argv) or {"retcode": 1})
+    assert load("_states/hadb_unit.py", opts={"test": test}, host=stopped).told("systemd-logind")["result"]
+    assert ran == ([] if test else [["systemctl", "kill", "--signal=HUP", "systemd-logind"]])
 
 
 def test_what_it_watches_has_changed_and_salt_calls_for_a_restart() -> None:

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from hadb_core.host import Host
 from hadb_core.process import directly
 from support import load
 
@@ -19,7 +20,7 @@ def install(tmp_path):
         return {"retcode": 0} if argv[0] == "sync" else directly(argv, **how)
 
     def state(test=False):
-        module = load("_states/hadb_code.py", salt={"cmd.run_all": run_all}, opts={"test": test})
+        module = load("_states/hadb_code.py", host=Host(run_all=run_all), opts={"test": test})
         return module.code_installed(str(tmp_path / "1.1.0"))
 
     return state

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import history
 
 LOST = "notice: Node db1 state is now lost"
 # Of systemd 252, shortened.
@@ -28,9 +29,7 @@ def said(log, lines=1, header=HEADER):
         return {"retcode": 0, "stdout": out, "stderr": ""}
 
     document = {"database": {"error_log": str(log)}}
-    return load(
-        "_modules/hadb_past.py", salt={"cmd.run_all": run_all, "hadb.document": lambda: document}
-    ).said(7)
+    return json.loads(json.dumps(history.log_lines(Host(run_all=run_all, document=lambda: document), 7)))
 
 
 def test_the_journal_and_the_errors_of_the_server_are_told(tmp_path):

@@ -1,4 +1,4 @@
-"""``hadb_write``: what a power cut left of an installation is finished, in an order that works."""
+"""What a power cut left of an installation is finished, in an order that works."""
 
 from __future__ import annotations
 
@@ -6,9 +6,21 @@ from typing import Any
 
 import pytest
 
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import system
 
 _APT = "apt-get --yes --no-install-recommends"
+
+
+@pytest.mark.parametrize(
+    ("journal", "audit", "half"), [([], "", False), (["0001"], "", True), ([], "broken: x", True)]
+)
+def test_a_half_installed_node_is_known_by_dpkg_s_journal_or_audit(monkeypatch, tmp_path, journal, audit, half):
+    for name in journal:
+        (tmp_path / name).touch()
+    monkeypatch.setattr(system, "_DPKG_JOURNAL", tmp_path)
+    host = Host(run_all=lambda _argv, **_: {"retcode": 1 if audit else 0, "stdout": audit})
+    assert system.half_installed(host) is half
 
 
 @pytest.mark.parametrize("broken", [True, False])
@@ -24,7 +36,7 @@ def test_an_interrupted_installation_is_finished(broken: bool) -> None:
         code, out = next((answer for words, answer in answers.items() if " ".join(argv).startswith(words)), (0, ""))
         return {"retcode": code, "stdout": out, "stderr": ""}
 
-    load("_modules/hadb_write.py", salt={"cmd.run_all": run_all}).finish_installation()
+    system.finish_installation(Host(run_all=run_all))
     done = [" ".join(word for word in argv if not word.startswith("--force-conf")) for argv in ran]
     wanted = ["dpkg --configure -a", done[1]]
     wanted += ["dpkg --remove --force-remove-reinstreq --force-depends lvm2"] if broken else []
@@ -40,5 +52,5 @@ def test_only_the_nodes_own_filesystems_are_flushed() -> None:
         ran.append(argv)
         return {"retcode": 0, "stdout": "", "stderr": ""}
 
-    load("_modules/hadb_write.py", salt={"cmd.run_all": run_all}).flush()
+    system.flush(Host(run_all=run_all))
     assert ran == [["sync", "--file-system", "/boot", "/etc", "/usr", "/var"]]
