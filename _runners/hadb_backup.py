@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from typing import Any
 
 import hadb_salt
-from hadb_core.backup.restore import side
+from hadb_core.backup.restore import side_copy
 from hadb_core.backup.routes import recovery
 from hadb_core.backup.servers import trial
 from hadb_core.backup.store import timelines
-from hadb_core.backup.tables import census, kept, single
+from hadb_core.backup.tables import census, kept, selection
 from hadb_core.errors import HadbError, Refused
 from hadb_core.ops import backup_copies, backup_offsite, backups, database_restores, restores, server_online
 from hadb_core.orch import tables
@@ -175,7 +175,7 @@ def restore(
             done = pair.watch(database_restores.restore_database, node)(
                 directory, database, **source, **how, allow_damaged=allow_damaged
             )
-        named = ", ".join(single.names(database, ()))
+        named = ", ".join(selection.names(database, ()))
         result = f"{verb} database {named} from {_source(done)} on {node}{_replayed(done, until)}"
         return _answer(result, done, _saved(done))
     how |= {
@@ -261,7 +261,7 @@ def copy(
     result = f"{'Would copy' if test else 'Copied'} {_source(done)} to {node}:{done['place']}{_replayed(done, until)}"
     use = {
         "use": f"`{done['client']}` as root on {node}; it is read-only",
-        "remove": f"{side.REMOVE}; its server stops by itself after {trial.LIFETIME // 3600} hours",
+        "remove": f"{side_copy.REMOVE}; its server stops by itself after {trial.LIFETIME // 3600} hours",
     }
     return _answer(result, done, None) | ({} if test else use)
 

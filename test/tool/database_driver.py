@@ -114,7 +114,7 @@ def load(path: Path, salt: dict[str, Any]) -> ModuleType:
 
 def with_host(kind: str, name: str, function: str) -> Callable[..., Any]:
     """Return a function of a formula whose operations are handed a ``Host``."""
-    from hadb_core.effects import cluster
+    from hadb_core.effects import cluster_control
     from hadb_core.host import Host
 
     host = Host(
@@ -125,7 +125,7 @@ def with_host(kind: str, name: str, function: str) -> Callable[..., Any]:
         pillar=ORDER["pillar"],
         progress=progress,
     )
-    vars(cluster).update(cluster_functions())
+    vars(cluster_control).update(cluster_functions())
     if kind == "ops":
         operation = getattr(importlib.import_module(f"hadb_core.ops.{name}"), function)
         return partial(operation, host) if "host" in inspect.signature(operation).parameters else operation

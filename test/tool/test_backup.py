@@ -106,7 +106,7 @@ def test_a_hole_is_reported_and_refused_but_not_before_it_is_needed(site):
     site.insert(13)
     site.purge()
     site.wait_told("[archive-hole]")
-    assert "too early" in site.call("dbbackup.unsaved")[0]
+    assert "too early" in site.operation("backups.unsaved")[0]
     ((window,),) = site.call("dbbackup.catalog", PLACE)["windows"].values()
     assert window[0] < before <= window[1] and "too early" in window[2]
     with pytest.raises(Failed, match="too early.*the latest recovery point"):

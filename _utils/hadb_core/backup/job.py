@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TypedDict
 
-from hadb_core.backup.restore import side, staging
+from hadb_core.backup.restore import side_copy, staging
 from hadb_core.backup.save import expiring, making
 from hadb_core.backup.store import attempts, instance, manifest, progress, settings
 from hadb_core.effects import db_client, turn
@@ -52,8 +52,8 @@ def main() -> None:
     # Without the turn, a copy may just be in the making.
     with contextlib.suppress(Refused):
         turn.take(Path(settings.LOCK), within=0)
-        if not side.SERVER.pids():
-            side.remove()
+        if not side_copy.SERVER.pids():
+            side_copy.remove()
     if not site.server():
         print("skipped: the database does not run on this node")
         return

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hadb_core.backup.restore import side, staging
+from hadb_core.backup.restore import side_copy, staging
 from hadb_core.backup.routes import recovery
 from hadb_core.backup.routes.route import Route
 from hadb_core.backup.servers import trial
@@ -40,29 +40,29 @@ def copy(
 ) -> Copied:
     """Start the copy's server from a backup and its binlogs, or ``remove`` it."""
     tell, goal = teller(host, progress), timelines.goal(until)
-    if remove and (test or not side.exists()):
-        return {"removed": side.exists()}
+    if remove and (test or not side_copy.exists()):
+        return {"removed": side_copy.exists()}
     # A copy that runs is whole; any other may just be in the making.
-    if not test and not (remove and side.SERVER.pids()):
+    if not test and not (remove and side_copy.SERVER.pids()):
         turn.take(Path(settings.LOCK), within=0)
         trial.discard()
     if remove:
-        side.remove()
+        side_copy.remove()
         return {"removed": True}
     restorable = recovery.of(host.run_all, directory, datadir, note=False)
-    place, warnings = side.ON_NODE, []
+    place, warnings = side_copy.ON_NODE, []
 
     def accept(route: Route) -> None:
         nonlocal place, warnings
         backup = restorable.catalog.directory / route.backup.name
         staging.refuse_unfit(route.backup, server.versions(host)["server"])
-        place = side.place_for(restorable, route, config)
+        place = side_copy.place_for(restorable, route, config)
         if test:
             manifest.verify(backup)
             return
         tell(f"Copying backup {backup.name} ({route.backup.origin}) to {place}")
-        warnings = side.make(host.run_all, backup, route, place, config, tell)
+        warnings = side_copy.make(host.run_all, backup, route, place, config, tell)
 
     route = restorable.choose(str(name), goal, accept, is_copy=True)
-    client = f"{Path(db_client.program()).name} --socket={side.SOCKET}"
+    client = f"{Path(db_client.program()).name} --socket={side_copy.SOCKET}"
     return {**restorable.report(route, goal, warnings), "place": str(place), "client": client}

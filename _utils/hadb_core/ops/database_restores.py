@@ -19,7 +19,7 @@ from hadb_core.backup.servers.replay import Replay
 from hadb_core.backup.store import manifest, room, settings, share, timelines
 from hadb_core.backup.store.progress import Tell, silent, teller
 from hadb_core.backup.store.settings import CONFIG, SOCKET
-from hadb_core.backup.tables import kept, safety, single, swap, transfer
+from hadb_core.backup.tables import kept, safety_dumps, selection, swap, transfer
 from hadb_core.database import db_datadir
 from hadb_core.effects import db_client, db_contents, turn, unfinished
 from hadb_core.errors import Refused
@@ -52,7 +52,7 @@ def restore_database(
     restorable = preparation.begin(run_all, directory, server["datadir"], test)
     catalog = restorable.catalog
     backed_up = {name for one in catalog.backups.values() for name in one.about.get("databases", ())}
-    databases = single.names(database, {*live_tables, *backed_up})
+    databases = selection.names(database, {*live_tables, *backed_up})
     replaced_tables = {name: live_tables[name] for name in databases if name in live_tables}
     job = Replacement(run_all, socket, databases, catalog.directory, allow_damaged)
     with contextlib.ExitStack() as exchanging:
@@ -63,13 +63,13 @@ def restore_database(
             # Binlogs may make a database that the backup lacks.
             in_backup = backup.about.get("databases", databases)
             if not route.segments:
-                single.refuse_absent(backup.name, databases, in_backup)
+                selection.refuse_absent(backup.name, databases, in_backup)
             warnings[:] = preparation.require_consent(replaced_tables, replace, test)
             job.check()
             copy = _room_for_copy(restorable, route, config)
             if test:
                 manifest.verify(catalog.directory / backup.name)
-                job.estimate(single.size(catalog.directory / backup.name, databases))
+                job.estimate(selection.size(catalog.directory / backup.name, databases))
                 absent = (one for one in databases if one not in in_backup)
                 warnings.extend(f"the backup lacks {one}; the binlogs may have it" for one in absent)
                 return
@@ -77,7 +77,7 @@ def restore_database(
                 warnings.extend([*replay.finish(), *swap.finish(trial.SOCKET)])
                 warnings.extend(events.disable_overdue(run_all, databases))
                 source = f"{backup.name} with its binlogs" if goal else backup.name
-                single.refuse_absent(source, databases, trial.tables(run_all, trial.SOCKET))
+                selection.refuse_absent(source, databases, trial.tables(run_all, trial.SOCKET))
                 exchanging.enter_context(job.begun())
                 job.load(copy, tell, backup.damaged(databases))
 
@@ -127,7 +127,7 @@ def load_safety_dump(
     """Restore databases from the dump of a release up to 1.3, by way of a working copy of the newest backup."""
     _begin(host, socket, test)
     restorable = preparation.begin(host.run_all, directory, db_client.datadir(host.run_all, socket), test)
-    dump, config = safety.named(restorable.catalog.directory, name), restorable.site.config
+    dump, config = safety_dumps.named(restorable.catalog.directory, name), restorable.site.config
     job = Replacement(host.run_all, socket, dump.databases, restorable.catalog.directory, allow_damaged)
     job.check()
     newest = next(iter(restorable.current(restorable.volume.filesystem)), None)
@@ -142,7 +142,7 @@ def load_safety_dump(
         return {"name": str(dump.path), "warnings": [*filter(None, [dump.shortcoming]), *job.warnings]}
     with job.begun():
         with _working_copy(host, restorable, route, copy, config, silent):
-            warnings = [*swap.finish(trial.SOCKET), *safety.load(dump, copy)]
+            warnings = [*swap.finish(trial.SOCKET), *safety_dumps.load(dump, copy)]
             job.load(copy, silent)
         exchanged = job.exchange(silent)
     if dump.shortcoming:

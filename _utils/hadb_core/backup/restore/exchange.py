@@ -15,7 +15,7 @@ from hadb_core import files, waiting
 from hadb_core.backup.store import binlog, instance, timelines
 from hadb_core.backup.store.timelines import History, Timeline
 from hadb_core.database import db_datadir
-from hadb_core.effects import cluster, db_client, journal
+from hadb_core.effects import cluster_control, db_client, journal
 from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll
 from hadb_core.resources import SERVER
@@ -30,7 +30,7 @@ class NoStart(HadbError):
 
 
 class Server:
-    """The cluster's database server on this node."""
+    """The cluster's database server on this node. Whoever stops it must have the lock of backups and restores."""
 
     def __init__(self, run_all: RunAll, socket: str) -> None:
         self._run_all, self.socket = run_all, socket
@@ -38,8 +38,9 @@ class Server:
 
     def refuse_held(self) -> None:
         """Raise Refused where Pacemaker would not stop and start it."""
-        state = cluster.status(self._run_all)
-        if not state["running"] or not state["resources"].get(SERVER, {}).get("managed"):
+        state = cluster_control.status(self._run_all)
+        resource = state["resources"].get(SERVER)
+        if not state["running"] or not resource or not resource["managed"]:
             raise Refused(f"Pacemaker does not manage {SERVER}", "`salt-run hadb.status` says why")
 
     @contextlib.contextmanager
@@ -48,30 +49,32 @@ class Server:
         began, seen = time.monotonic(), self._failures()
         journal.note("hadb.restore", "the data is exchanged")
         try:
-            cluster.stop(self._run_all, SERVER, timeout=0)
+            cluster_control.stop(self._run_all, SERVER, timeout=0)
             # The socket is cheap to look at, and the last thing to go.
             _wait(lambda: not Path(self.socket).exists(), 5)
-            if not _wait(lambda: not cluster.status(self._run_all)["resources"][SERVER]["active"], _STOP):
+            if not _wait(
+                lambda: not cluster_control.status(self._run_all)["resources"][SERVER]["active"], _STOP
+            ):
                 raise HadbError(f"the database has not stopped within {_STOP} s; its data is unchanged")
             yield
             if seen:
                 # Where the old data was damaged, no node would try again. No action may meet the cleanup.
                 self.settle()
-                cluster.cleanup(self._run_all, SERVER, timeout=0)
+                cluster_control.cleanup(self._run_all, SERVER, timeout=0)
         finally:
-            cluster.start(self._run_all, SERVER, timeout=0)
+            cluster_control.start(self._run_all, SERVER, timeout=0)
         self._await_start(seen)
         self.downtime = round(time.monotonic() - began, 1)
-        cluster.settled(self._run_all, _STOP, [SERVER])
+        cluster_control.settled(self._run_all, _STOP, [SERVER])
 
     def start(self) -> None:
         """Start it, unless it runs. Raises :class:`NoStart`, also for a start that has failed before."""
-        cluster.start(self._run_all, SERVER, timeout=0)
+        cluster_control.start(self._run_all, SERVER, timeout=0)
         self._await_start([])
 
     def settle(self) -> None:
         """Wait until Pacemaker has nothing left to do."""
-        cluster.settled(self._run_all, _STOP, [])
+        cluster_control.settled(self._run_all, _STOP, [])
 
     def _await_start(self, seen: list[Any]) -> None:
         if not _wait(lambda: self._has_started(seen), _START):
@@ -84,12 +87,14 @@ class Server:
             if failure not in seen:
                 raise NoStart(f"the server does not start on {failure['node']}: {failure['reason']}")
         # Perhaps on the other node.
-        there = cluster.status(self._run_all)["resources"][SERVER]
+        there = cluster_control.status(self._run_all)["resources"][SERVER]
         return bool(there["active"] and there["role"] == "Started")
 
     def _failures(self) -> list[Any]:
         return [
-            one for one in cluster.status(self._run_all)["failures"] if one["operation"].startswith(SERVER)
+            one
+            for one in cluster_control.status(self._run_all)["failures"]
+            if one["operation"].startswith(SERVER)
         ]
 
 

@@ -14,7 +14,7 @@ from hadb_core.backup.routes.route import Route
 from hadb_core.backup.servers import trial
 from hadb_core.backup.servers.connection import Connection, Table, qualified
 from hadb_core.backup.store import binlog, loads, omissions, progress, room
-from hadb_core.backup.tables import census, hold, kept, latecomers, row_events, single, swap, transfer
+from hadb_core.backup.tables import census, hold, kept, latecomers, row_events, selection, swap, transfer
 from hadb_core.database.db_sql import identifier
 from hadb_core.effects import db_client, unfinished
 from hadb_core.effects.unfinished import WORK
@@ -61,7 +61,7 @@ class Replacement:
 
     def check(self) -> None:
         """Raise Refused where later backups or replays could not follow the exchange."""
-        folders = single.folders(self._run_all, self._socket)
+        folders = selection.folders(self._run_all, self._socket)
         # Its file would stay in a directory of the database's name, where mariadb-backup takes it for the new table's.
         if far := [
             f"{name}.{path.stem}"
@@ -98,7 +98,7 @@ class Replacement:
         tell(f"Loading {self._names} beside the live tables")
         schemas = {name: hold.sorting_last(self._databases, at) for at, name in enumerate(self._databases, 1)}
         with Connection(trial.SOCKET, transfer.UNLOGGED) as source:
-            self._has_xa = single.roll_back_prepared(source)
+            self._has_xa = selection.roll_back_prepared(source)
             for table in damaged:
                 source.rows(f"DROP TABLE IF EXISTS {qualified(*table)}")
             self._new = swap.set_aside(source, schemas)
@@ -250,7 +250,7 @@ class Replacement:
     def _drop_immovable(self, name: str) -> None:
         if not self._immovable:
             return
-        copies, folders = self._directory / f"{name}.files", single.folders(self._run_all, self._socket)
+        copies, folders = self._directory / f"{name}.files", selection.folders(self._run_all, self._socket)
         copies.mkdir(mode=0o700)
         sources = [str(folders[one]) for one in self._databases if one in folders]
         run(room.guarded(room.Disk(copies)), ["cp", "--recursive", *sources, str(copies)])
