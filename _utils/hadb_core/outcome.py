@@ -11,13 +11,17 @@ from hadb_core.host import Host
 from hadb_core.plan import Plan
 
 
-class StateResult(TypedDict):
-    """What Salt wants of a state. ``result`` is None where a test run predicts a change."""
-
+class _StateResult(TypedDict):
     name: str
     result: bool | None
     changes: dict[str, Any]
     comment: str
+
+
+class StateResult(_StateResult, total=False):
+    """What Salt wants of a state. ``result`` is None where a test run predicts a change."""
+
+    warnings: list[str]
 
 
 def converge(

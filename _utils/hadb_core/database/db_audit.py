@@ -9,7 +9,7 @@ from hadb_core.database import db_access, db_accounts, db_hosts, db_password, db
 from hadb_core.database.db_access import Facts, fault
 from hadb_core.database.db_accounts import Held
 from hadb_core.database.db_content import OTHERS, Wanted
-from hadb_core.findings import Finding, finding, first_few
+from hadb_core.findings import Finding, Objection, finding, first_few
 
 PILLAR, ADMINISTRATOR, OTHER, UNKNOWN, LOCKED = (
     "pillar",
@@ -32,11 +32,9 @@ class Report(TypedDict):
     warnings: list[str]
 
 
-class Fault(TypedDict):
+class Fault(Objection):
     """Access that is not as the pillar says. A ``warning`` does not fail ``hadb.verify``."""
 
-    found: str
-    remedy: str
     warning: bool
 
 

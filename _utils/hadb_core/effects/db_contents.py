@@ -108,7 +108,7 @@ class Server:
             facts = replace(facts, unread_cells=error.err)
         return db_facts.databases(rows), facts
 
-    def converge(self, name: str, target: db_content.Wanted, test: bool) -> dict[str, Any]:
+    def converge(self, name: str, target: db_content.Wanted, test: bool) -> outcome.StateResult:
         """Give the server the pillar's databases and access, and return a state's result.
 
         It fails where a step is held back, also in test mode. The others are carried out.
@@ -123,7 +123,7 @@ class Server:
         ret = outcome.converge(name, plan=plan, apply=lambda _: self._apply(seen[-1]), test=test, done=done)
         if seen and (held_back := seen[-1].access.held_back):
             said = [ret["comment"]] if ret["result"] is False else []
-            ret.update(result=False, comment="\n".join([*map(str, held_back), *said]))
+            ret["result"], ret["comment"] = False, "\n".join([*map(str, held_back), *said])
         if seen and (unexplained := seen[-1].unexplained):
             ret["warnings"] = list(map(str, unexplained))
         return ret

@@ -9,7 +9,7 @@ from hadb_core.database import db_access, db_audit, db_cells, db_hosts, db_passw
 from hadb_core.database.db_access import Facts
 from hadb_core.database.db_accounts import Grant, Held, Method, Session
 from hadb_core.errors import Invalid, Refused
-from hadb_core.orch import progress, step
+from hadb_core.orch import progress, remote, step
 from hadb_core.pillar import access, account_faults
 
 HOSTS = [
@@ -246,9 +246,25 @@ def test_a_runs_summary_has_each_closing_and_each_warning():
         "changes": {"account a@%": {"old": "open", "new": "locked"}},
         "warnings": ["b@% is open"],
     }
-    answered = {
-        "found": {"db1": {"dbinstance_|-x_|-y_|-content_present": {**state, "comment": ""}}},
-        "failed": {},
-    }
+    answered = remote.Answers(
+        found={"db1": {"dbinstance_|-x_|-y_|-content_present": {**state, "comment": ""}}}, failed={}
+    )
     shown = progress.summary({"step": step.outcome({"db1": "db1"}, answered, False)})
     assert (shown["access"], shown["warnings"]) == (["account a@%: open -> locked"], ["b@% is open"])
+
+
+@pytest.mark.parametrize(
+    ("settings", "error", "is_warning"),
+    [
+        ({"log_bin_trust_function_creators": "ON"}, "ERROR 1419 (HY000)", True),
+        ({"log_bin_trust_function_creators": "OFF"}, "ERROR 1419 (HY000)", False),
+        ({}, "ERROR 1419 (HY000)", False),
+        ({"log_bin_trust_function_creators": "ON"}, "ERROR 1044 (42000)", False),
+    ],
+)
+def test_a_refused_trigger_is_a_warning_only_where_the_pillar_allows_triggers(settings, error, is_warning):
+    surveyed, rehearsed = db_access.fault(f"a: {error}", "this"), db_access.fault(f"b: {error}", "that")
+    assert db_audit.faults([surveyed], [rehearsed], settings) == [
+        {"found": f"a: {error}", "remedy": "this", "warning": False},
+        {"found": f"b: {error}", "remedy": "that", "warning": is_warning},
+    ]
