@@ -6,7 +6,7 @@ import contextlib
 import grp
 import pwd
 import socket
-from typing import Any, TypedDict
+from typing import TypedDict
 
 from hadb_core.adoption import items, of_cluster, of_corosync, of_server
 from hadb_core.corosync import corosync_conf
@@ -38,8 +38,8 @@ class ExistingNode(TypedDict):
     corosync: str | None
     addresses: dict[str, list[str]]
     luns: dict[str, str | None]
-    server: dict[str, Any]
-    options: dict[str, Any]
+    server: of_server.ExistingServer
+    options: dict[str, str | list[str] | None]
     types: dict[str, str]
     user: ServerUser
 
@@ -62,7 +62,7 @@ def describe(host: Host) -> ExistingNode:
         "server": server,
         "options": options,
         "types": {point: mount.type for point in mount_points if (mount := places.mounted(point))},
-        "user": _server_user(options.get("user") or _USUAL_USER),
+        "user": _server_user(str(options.get("user") or _USUAL_USER)),
     }
 
 

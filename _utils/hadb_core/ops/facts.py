@@ -9,33 +9,47 @@ from typing import Any, TypedDict, cast
 
 from hadb_core import VERSION, notices
 from hadb_core.checks import fresh
-from hadb_core.database import db_audit, db_config, db_settings, db_tls
-from hadb_core.effects import attributes, db_client, db_contents, db_drain
+from hadb_core.corosync.corosync_runtime import Membership
+from hadb_core.database import db_audit, db_facts, db_tls
+from hadb_core.effects import attributes, db_drain
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import Error, Objection, ReturnedFinding
 from hadb_core.host import Host, remote
 from hadb_core.ops import (
+    accounts,
     backups,
     cib,
     corosync,
     fencing_facts,
     readiness,
     sbd,
+    server,
     server_tls,
     server_trial,
     storage_facts,
     system_facts,
     volume,
 )
-from hadb_core.ops import server as server_ops
 from hadb_core.pacemaker.cib_status import ClusterStatus
-from hadb_core.pillar import access
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
 from hadb_core.settings import Document
 from hadb_core.status.forecast import Takeover
 from hadb_core.storage.sbd import SbdStatus
 from hadb_core.storage.storage_volume import Volume
+
+
+class ClientLogin(db_facts.Login):
+    """An item of the topic ``clients``: what came of a login to an account at a VIP."""
+
+    account: str
+    address: str
+
+
+class CorosyncFacts(Membership, total=False):
+    """The topic ``corosync``; ``saved`` is there where it runs."""
+
+    saved: corosync.Saved
 
 
 class LastBackup(TypedDict):
@@ -61,16 +75,16 @@ class Facts(TypedDict, total=False):
     digest: str  # of the pillar that the topics were read by
     minion: Error  # filled in by the master, in the place of all others, for a node that cannot tell
 
-    access: list[dict[str, Any]] | Error
+    access: list[db_audit.Fault] | Error
     backup: LastBackup | Error
     bmc: fencing_facts.FenceAccess | Error
     certificates: dict[str, str] | Error
     cipher_zero: fencing_facts.CipherZero | Error
-    clients: list[dict[str, Any]] | Error
+    clients: list[ClientLogin] | Error
     clock: float | Error
     cluster: ClusterStatus | Error
     configuration: list[Objection] | Error
-    corosync: dict[str, Any] | Error
+    corosync: CorosyncFacts | Error
     feature_set: str | Error
     fenced: fencing_facts.LastFencing | Error
     luns: list[storage_facts.CheckedLun] | Error
@@ -115,53 +129,25 @@ def _read(host: Host, settings: Document, topics: Sequence[str]) -> Facts:
     return found
 
 
-def _access(host: Host, settings: Document) -> list[dict[str, Any]]:
-    """Return where access is not as the pillar says; nothing on a node without a running server."""
-    database = settings["database"]
-    server = db_contents.Server(host.run_all, database["socket"], database["flavour"])
-    if not db_client.ping(server.run_all, server.socket):
-        return []
-    vips = [vip["address"] for vip in settings["vips"].values()]
-    survey = server.survey(access.wanted(database, host.pillar))
-    found = [
-        *survey.access.held_back,
-        *db_audit.undone(survey.access.changes),
-        *server.findings(survey, vips),
-    ]
-    tried = list(server.rehearsal()) if survey.target.has_admin else []
-    # kolla-ansible switches that on for its migrations, and off behind them. It must not leave verify failing.
-    is_passing = not db_settings.is_off(
-        db_config.wanted(settings).get("log_bin_trust_function_creators", "OFF")
-    )
-    return [
-        {
-            "found": one.found,
-            "remedy": one.remedy,
-            "warning": is_passing and one in tried and "ERROR 1419 " in one.found,
-        }
-        for one in (*found, *tried)
-    ]
-
-
 def _backup(host: Host, settings: Document) -> LastBackup:
     unsaved = backups.unsaved(host, settings["database"]["socket"]) if settings["backup"].get("log") else []
     return {"last": backups.last(), "unsaved": unsaved}
 
 
-def _logins(host: Host, settings: Document) -> list[dict[str, Any]]:
+def _logins(host: Host, settings: Document) -> list[ClientLogin]:
     """Try at each VIP every account that may come from anywhere; the others may rightly be refused here."""
     database = settings["database"]
-    accounts = [name for name, account in database["accounts"].items() if "%" in account.get("hosts", ["%"])]
+    names = [name for name, account in database["accounts"].items() if "%" in account.get("hosts", ["%"])]
     return [
         {
             "account": account,
             "address": vip["address"],
-            **server_ops.reachable(
+            **server.reachable(
                 host, vip["address"], database["port"], account, f"hadb:database:accounts:{account}:password"
             ),
         }
         for vip in settings["vips"].values()
-        for account in accounts
+        for account in names
     ]
 
 
@@ -169,9 +155,9 @@ def _objections(host: Host, settings: Document) -> list[Objection]:
     return [*cib.objections(host, settings), *fresh.refusals(host.run_all, settings)]
 
 
-def _membership(host: Host) -> dict[str, Any]:
+def _membership(host: Host) -> CorosyncFacts:
     found = corosync.membership(host)
-    return {**found, "saved": corosync.saved(host)} if found["running"] else found
+    return {**found, "saved": corosync.saved(host)} if found["running"] else {**found}
 
 
 def _feature_set(host: Host) -> str:
@@ -198,7 +184,7 @@ def _switchover(host: Host, settings: Document) -> Switchover:
 
 # Each returns its topic under its key, so that the type checker holds it against `Facts`.
 _READERS: dict[str, Callable[[Host, Document], Facts]] = {
-    "access": lambda host, settings: {"access": _access(host, settings)},
+    "access": lambda host, _: {"access": accounts.findings(host)},
     "backup": lambda host, settings: {"backup": _backup(host, settings)},
     "bmc": lambda host, settings: {"bmc": fencing_facts.access(host, settings)},
     "certificates": lambda host, settings: {

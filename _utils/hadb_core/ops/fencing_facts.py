@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import socket
 from pathlib import Path
-from typing import Any, TypedDict
+from typing import TypedDict
 
 from hadb_core import files
 from hadb_core.effects import redfish
 from hadb_core.fencing import ipmi_access
+from hadb_core.findings import ReturnedFinding
 from hadb_core.host import Host
 from hadb_core.ops import bmc, readiness
 from hadb_core.pillar import document as documents
@@ -23,7 +24,7 @@ class FenceAccess(TypedDict, total=False):
 
     not_installed: bool
     power: str
-    faults: list[dict[str, Any]]
+    faults: list[ReturnedFinding]
 
 
 class CipherZero(TypedDict, total=False):
@@ -50,7 +51,7 @@ def access(host: Host, settings: Document) -> FenceAccess:
         return {"not_installed": True}
     of_bmc = bmc.access(host, node["bmc"]["address"]) if "bmc" in node else {"power": "on", "faults": []}
     of_devices = readiness.device_faults(host, peer) if agents else []
-    return {**of_bmc, "faults": [*of_bmc["faults"], *of_devices]}
+    return {"power": of_bmc["power"], "faults": [*of_bmc["faults"], *of_devices]}
 
 
 def cipher_zero(host: Host, settings: Document) -> CipherZero:

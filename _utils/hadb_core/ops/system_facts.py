@@ -12,13 +12,14 @@ import socket
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypedDict, TypeVar
+from typing import TypedDict, TypeVar
 
 from hadb_core import VERSION, files
 from hadb_core.backup.remote import restic
 from hadb_core.database import db_config, db_paths, db_tls
 from hadb_core.effects import ports, server_paths
 from hadb_core.fencing import ipmi_passwords
+from hadb_core.heartbeat.heartbeat_plan import Obstacle
 from hadb_core.host import Host
 from hadb_core.ops import heartbeat, network, server_tls
 from hadb_core.orch import firewall
@@ -60,7 +61,7 @@ class System(TypedDict):
     hardware: list[str]  # the node's own MAC addresses
     neighbours: dict[str, str | None]  # who else answers for each VIP
     ids: Ids
-    cables: list[dict[str, Any]]
+    cables: list[Obstacle]
     certificate_warnings: list[str]
     firewall: dict[str, list[str]]  # hadb's ports that each chain surely keeps out
     unread_firewall: str  # the front end whose rules cannot be read, if any

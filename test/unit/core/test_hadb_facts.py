@@ -61,7 +61,7 @@ class Node:
             find=lambda program: program,
             salt_version="3008.3",
             pillar=self.pillar,
-            document=lambda: redacted(documents.completed(self.pillar["hadb"])),
+            document=lambda: redacted(documents.completed(self.pillar)),
         )
 
     def run_all(self, argv, **_):
@@ -220,7 +220,9 @@ def test_reservations_are_asked_for_only_where_there_shall_be_any(node, monkeypa
         asked.append(one)
         return {"keys": ["0x1"], "held": None}
 
-    monkeypatch.setattr(volume, "paths", lambda _, wwids: [{"wwid": one, "paths": ["sda", "sdb"]} for one in wwids])
+    monkeypatch.setattr(
+        volume, "paths", lambda _, wwids: [{"wwid": one, "paths": ["sda", "sdb"]} for one in wwids]
+    )
     monkeypatch.setattr(volume, "reservations", reservations)
     assert node.facts("reservations")["reservations"] == {} and asked == []
     node.pillar["hadb"]["fencing"]["reservations"] = True
@@ -228,7 +230,9 @@ def test_reservations_are_asked_for_only_where_there_shall_be_any(node, monkeypa
     assert asked == [wwid]
 
 
-def test_a_topic_that_crashes_is_an_error_and_an_unknown_one_fails_so_that_the_master_syncs(node, monkeypatch):
+def test_a_topic_that_crashes_is_an_error_and_an_unknown_one_fails_so_that_the_master_syncs(
+    node, monkeypatch
+):
     def crashes(_host):
         raise TypeError("no xml")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import io
 import tarfile
 from pathlib import Path
@@ -10,9 +11,10 @@ from typing import Any
 import pytest
 from fake_master import SILENT, FakeMaster, both
 
-import hadb_salt
 from documents import document
 from documents import load as pillar
+from hadb_core.host import Host
+from hadb_core.ops import support_data
 from hadb_core.orch import support_case
 from hadb_core.pillar.document import secrets
 from support import load
@@ -26,7 +28,7 @@ def clusters(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Any:
+def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
     def run_all(argv: list[str], **_how: Any) -> dict[str, Any]:
         if argv[0] == "multipath":
             return {"retcode": 1, "stdout": "", "stderr": "no multipathd"}
@@ -36,11 +38,9 @@ def node(tmp_path: Path) -> Any:
             "stderr": "",
         }
 
-    salt = {"cmd.run_all": run_all, "hadb.document": document, "hadb.version": lambda: {"core": "1"}}
-    module = load("_modules/hadb_report.py", salt=salt, pillar={"hadb": SITE})
-    module.ARCHIVE = str(tmp_path / "report.tar.gz")
-    module.PART = 1000
-    return module
+    monkeypatch.setattr(support_data, "ARCHIVE", str(tmp_path / "report.tar.gz"))
+    monkeypatch.setattr(support_data, "PART_BYTES", 1000)
+    return Host(run_all=run_all, document=document, pillar={"hadb": SITE}, code_version=lambda: {"core": "1"})
 
 
 def test_every_secret_of_the_pillar_is_found() -> None:
@@ -62,12 +62,12 @@ def test_secrets_that_the_pillar_does_not_have_are_left_out_of_the_cib_and_the_o
 
 
 def test_both_nodes_are_in_one_archive_without_a_secret(
-    node: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    node: Host, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = node.collect(2)
-    parts = [node.collected(at) for at in range(0, made["bytes"], 1000)]
+    made = support_data.collect(node, 2)
+    parts = [support_data.read_part(node, at) for at in range(0, made["bytes"], 1000)]
     assert len(parts) > 1
-    assert node.collected(made["bytes"]) == ""
+    assert support_data.read_part(node, made["bytes"]) == ""
     nodes = FakeMaster(
         hadb_collect={"db1": made, "db2": SILENT}, hadb_collected=[{"db1": part} for part in parts]
     )
@@ -78,20 +78,20 @@ def test_both_nodes_are_in_one_archive_without_a_secret(
     with tarfile.open(answer["archive"]) as archive:
         texts = {one.name: (archive.extractfile(one) or io.BytesIO()).read().decode() for one in archive}
     assert "--since=-2h" in texts["case-1/db1/journal.txt"]
+    assert '"core": "1"' in texts["case-1/db1/version.json"]
     assert "no multipathd" in texts["case-1/db1/storage/multipath.txt"]
     assert "(hidden) and (hidden)" in texts["case-1/db1/journal.txt"]
     assert not any("change-me" in text for text in texts.values())
     assert "is there already" in runner.report(str(tmp_path / "case-1"))["error"]
 
 
-def test_the_servers_options_are_in_it_wherever_the_site_keeps_them(node: Any, tmp_path: Path) -> None:
+def test_the_servers_options_are_in_it_wherever_the_site_keeps_them(node: Host, tmp_path: Path) -> None:
     options = tmp_path / "site.cnf"
     options.write_text("[mysqld]\n", encoding="utf-8")
     settings = document()
     settings["database"]["config_file"] = str(options)
-    node.__salt__["hadb.document"] = lambda: settings
-    node.collect()
-    with tarfile.open(node.ARCHIVE) as archive:
+    support_data.collect(dataclasses.replace(node, document=lambda: settings))
+    with tarfile.open(support_data.ARCHIVE) as archive:
         assert f"files{options}" in archive.getnames()
 
 

@@ -7,7 +7,7 @@ from inline_snapshot import snapshot
 
 from documents import document
 from hadb_core.host import Host
-from hadb_core.ops import cib, corosync_files, node, volume
+from hadb_core.ops import cib, corosync_key, node, volume
 
 
 @pytest.fixture
@@ -15,7 +15,7 @@ def blank(monkeypatch):
     """db1 of the lab, before anything is built."""
     monkeypatch.setattr("socket.gethostname", lambda: "db1")
     monkeypatch.setattr(cib, "status", lambda _host: {"running": False, "resources": {}})
-    monkeypatch.setattr(corosync_files, "authkey_fingerprint", lambda *_: None)
+    monkeypatch.setattr(corosync_key, "authkey_fingerprint", lambda *_: None)
     monkeypatch.setattr(volume, "volume", lambda *_: {"exists": False})
     monkeypatch.setattr(volume, "report", lambda _host: {"vgs": []})
     monkeypatch.setattr(volume, "managed_by_cluster", lambda *_: False)
@@ -40,7 +40,7 @@ def test_a_blank_node_lacks_key_volume_and_pacemaker(blank):
 
 
 def test_a_node_with_everything_but_the_database_says_so_and_a_complete_one_lacks_nothing(blank, monkeypatch):
-    monkeypatch.setattr(corosync_files, "authkey_fingerprint", lambda *_: "f")
+    monkeypatch.setattr(corosync_key, "authkey_fingerprint", lambda *_: "f")
     monkeypatch.setattr(volume, "volume", lambda *_: {"exists": True})
     monkeypatch.setattr(cib, "status", lambda _host: {"running": True, "resources": {}})
     (missing,) = node.missing_parts(blank)

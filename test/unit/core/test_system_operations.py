@@ -15,7 +15,9 @@ _APT = "apt-get --yes --no-install-recommends"
 @pytest.mark.parametrize(
     ("journal", "audit", "half"), [([], "", False), (["0001"], "", True), ([], "broken: x", True)]
 )
-def test_a_half_installed_node_is_known_by_dpkg_s_journal_or_audit(monkeypatch, tmp_path, journal, audit, half):
+def test_a_half_installed_node_is_known_by_dpkg_s_journal_or_audit(
+    monkeypatch, tmp_path, journal, audit, half
+):
     for name in journal:
         (tmp_path / name).touch()
     monkeypatch.setattr(system, "_DPKG_JOURNAL", tmp_path)
@@ -33,7 +35,9 @@ def test_an_interrupted_installation_is_finished(broken: bool) -> None:
             "dpkg-query": (0, "lvm2 reinstreq\nbash ok\n" if broken else "bash ok\n"),
             f"{_APT} update": (100, "no mirror answers, the old lists have to do"),
         }
-        code, out = next((answer for words, answer in answers.items() if " ".join(argv).startswith(words)), (0, ""))
+        code, out = next(
+            (answer for words, answer in answers.items() if " ".join(argv).startswith(words)), (0, "")
+        )
         return {"retcode": code, "stdout": out, "stderr": ""}
 
     system.finish_installation(Host(run_all=run_all))
