@@ -1,17 +1,22 @@
-"""Read a Pacemaker cluster, foresee what a change would do, and change its configuration, through its own tools.
+"""Read a Pacemaker cluster, foresee what a change would do, and operate it by hand, through its own tools.
 
-The configuration is one document: it is read once, merged in memory, judged by ``crm_verify``
-and ``crm_simulate``, and written as one patch that fails when somebody else was faster.
-
-What operators do by hand (``standby``, ``move``, ``fence``, ...) has the same name for Salt and
-is in ``pacemaker_operate.py``.
+A command that changes something (``standby``, ``move``, ``fence``, ...) checks the names that it is given, waits
+until the cluster has settled, and tells what is lacking. ``takeover`` and ``headline`` say whether the other node
+would run the database if the active one were lost now. The configuration is written by the state
+``pacemaker.configured``.
 """
 
-from collections.abc import Mapping
-from typing import Any
-
 from hadb_core import arguments
+from hadb_core.effects.cluster_control import Settled
+from hadb_core.findings import ReturnedFinding
 from hadb_core.ops import cib, cib_adoption, cib_metadata, moves, readiness
+from hadb_core.ops.moves import MOVE_TIMEOUT, DryRun, Moved, Stopped
+from hadb_core.pacemaker.cib_agents import AgentMetadata, Property
+from hadb_core.pacemaker.cib_simulation import Simulation
+from hadb_core.pacemaker.cib_status import ClusterStatus, FencingEvent
+from hadb_core.resources import GROUP, SERVER
+from hadb_core.settings import Document
+from hadb_core.status.forecast import Takeover
 from hadb_minion import host
 
 __virtualname__ = "pacemaker"
@@ -21,7 +26,7 @@ def __virtual__() -> str:
     return __virtualname__
 
 
-def status():
+def status() -> ClusterStatus:
     """
     Return the state of the cluster as this node sees it.
 
@@ -39,7 +44,7 @@ def status():
     return cib.status(host(globals()))
 
 
-def where(resource="db-server"):
+def where(resource: str = SERVER) -> str:
     """
     Return the node on which a resource runs, ``""`` if it runs nowhere.
 
@@ -57,7 +62,7 @@ def where(resource="db-server"):
     return cib.where(host(globals()), resource)
 
 
-def configuration():
+def configuration() -> cib.Configuration:
     """
     Return the live configuration: its version, the facts of every object, and which are hadb's.
 
@@ -71,20 +76,20 @@ def configuration():
 
 
 def simulate(
-    document=None,
-    standby=None,
-    online=None,
-    lost=None,
-    move=None,
-    ban=None,
-    resource=moves.GROUP,
-    maintenance=None,
-):
+    document: Document | None = None,
+    standby: str | None = None,
+    online: str | None = None,
+    lost: str | None = None,
+    move: str | None = None,
+    ban: str | None = None,
+    resource: str = GROUP,
+    maintenance: bool | None = None,
+) -> Simulation:
     """
     Return what Pacemaker would do after one change, before the change is made.
 
     document
-        The configuration that would be applied, as in ``plan``.
+        The settings that would be applied, as ``hadb.document`` returns them.
     standby, online
         The node that would be put into standby, or taken out of it.
     lost
@@ -113,7 +118,7 @@ def simulate(
     return cib.simulate(host(globals()), document, standby, online, lost, move, ban, resource, maintenance)
 
 
-def agents(standard="ocf:heartbeat"):
+def agents(standard: str = "ocf:heartbeat") -> list[str]:
     """
     Return the names of the agents that are installed on this node, sorted.
 
@@ -131,7 +136,7 @@ def agents(standard="ocf:heartbeat"):
     return cib_metadata.agents(host(globals()), standard)
 
 
-def metadata(agent):
+def metadata(agent: str) -> AgentMetadata:
     """
     Return what an agent says about itself: its parameters, its operations and what timeouts it advises.
 
@@ -151,7 +156,7 @@ def metadata(agent):
     return cib_metadata.metadata(host(globals()), agent)
 
 
-def properties():
+def properties() -> dict[str, Property]:
     """
     Return the cluster properties that the Pacemaker of this node knows, by name.
 
@@ -167,15 +172,15 @@ def properties():
     return cib_metadata.properties(host(globals()))
 
 
-def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
+def adoption(document: Document) -> cib_adoption.Adoption:
     """
-    Internal. Return what ``adopt`` would take out of the cluster's configuration, because hadb's resources do the same.
+    Internal. Return what the state ``pacemaker.adopted`` would take out of the cluster's configuration.
 
     document
-        As in ``plan``.
+        The settings, as ``hadb.document`` returns them.
 
-    ``{"goes": ["group g_mysql", ...], "under_way": False, "refused": "", "remarks": [...]}``; ``under_way`` is whether ``adopt``
-    has begun here and not come to its end, ``refused`` why it cannot be done. Nothing is changed.
+    ``goes`` lists the objects whose work hadb's resources take over, ``under_way`` is whether the adoption has begun
+    here and not come to its end, and ``refused`` why it cannot be done. Nothing is changed.
 
     CLI Example:
 
@@ -186,7 +191,8 @@ def adoption(document: Mapping[str, Any]) -> dict[str, Any]:
     return cib_adoption.adoption(host(globals()), document)
 
 
-def settled(timeout=120, expected=None):
+@arguments.checked
+def settled(timeout: float = 120, expected: list[str] | None = None) -> Settled:
     """
     Wait until Pacemaker has nothing left to do and every resource is active.
 
@@ -207,7 +213,7 @@ def settled(timeout=120, expected=None):
 
 
 @arguments.checked
-def standby(node, timeout=120, test=False, force=False):
+def standby(node: str, timeout: float = 120, test: bool = False, force: bool = False) -> Stopped | DryRun:
     """
     Put a node into standby, until ``online`` is called: its resources move away.
 
@@ -232,7 +238,7 @@ def standby(node, timeout=120, test=False, force=False):
 
 
 @arguments.checked
-def online(node, timeout=120, test=False):
+def online(node: str, timeout: float = 120, test: bool = False) -> Settled | DryRun:
     """
     End a node's standby, the lasting one and the one until its next restart.
 
@@ -255,7 +261,7 @@ def online(node, timeout=120, test=False):
 
 
 @arguments.checked
-def maintenance(enabled, test=False):
+def maintenance(enabled: bool, test: bool = False) -> bool | DryRun:
     """
     Switch the maintenance mode of the whole cluster; in it Pacemaker starts, stops and monitors nothing.
 
@@ -277,7 +283,7 @@ def maintenance(enabled, test=False):
 
 
 @arguments.checked
-def cleanup(resource=None, timeout=120, test=False):
+def cleanup(resource: str | None = None, timeout: float = 120, test: bool = False) -> Settled | DryRun:
     """
     Forget failures, so that Pacemaker tries again.
 
@@ -303,7 +309,14 @@ def cleanup(resource=None, timeout=120, test=False):
 
 
 @arguments.checked
-def move(node, resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, force=False, test=False, by="pacemaker.move"):
+def move(
+    node: str,
+    resource: str = GROUP,
+    timeout: int = MOVE_TIMEOUT,
+    force: bool = False,
+    test: bool = False,
+    by: str = "pacemaker.move",
+) -> Moved | DryRun:
     """
     Move a resource to another node and leave no constraint behind.
 
@@ -325,7 +338,8 @@ def move(node, resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, force=False, te
     time was too short), that is lacking. Refuses when an operator's own preference or ban would be lifted
     by it, and, before anything stops, when a step of the move is known to fail. A resource that is there already is
     not moved. On the active node it waits for a moment without a transaction, and refuses when none comes.
-    ``killed`` is added where this node's server did not stop in time, and ``cut_off`` names the sessions that were not idle.
+    ``killed`` is added where this node's server did not stop in time, and ``cut_off`` names the sessions that were
+    not idle.
 
     CLI Example:
 
@@ -337,7 +351,9 @@ def move(node, resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, force=False, te
 
 
 @arguments.checked
-def stop(resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, test=False, force=False):
+def stop(
+    resource: str = GROUP, timeout: float = MOVE_TIMEOUT, test: bool = False, force: bool = False
+) -> Stopped | DryRun:
     """
     Stop a resource, and what needs it, until ``start`` is called.
 
@@ -362,7 +378,7 @@ def stop(resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, test=False, force=Fal
 
 
 @arguments.checked
-def start(resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, test=False):
+def start(resource: str = GROUP, timeout: float = MOVE_TIMEOUT, test: bool = False) -> Settled | DryRun:
     """
     End what ``stop`` or ``crm resource stop`` has begun.
 
@@ -385,7 +401,9 @@ def start(resource=moves.GROUP, timeout=moves.MOVE_TIMEOUT, test=False):
 
 
 @arguments.checked
-def ban(resource, node, timeout=120, test=False, force=False):
+def ban(
+    resource: str, node: str, timeout: float = 120, test: bool = False, force: bool = False
+) -> Stopped | DryRun:
     """
     Forbid a resource to run on a node, until ``clear`` is called.
 
@@ -412,7 +430,9 @@ def ban(resource, node, timeout=120, test=False, force=False):
 
 
 @arguments.checked
-def clear(resource, node=None, timeout=120, test=False):
+def clear(
+    resource: str, node: str | None = None, timeout: float = 120, test: bool = False
+) -> Settled | DryRun:
     """
     Lift the bans and preferences of a resource that ``ban`` or a tool's ``move`` has left.
 
@@ -437,7 +457,9 @@ def clear(resource, node=None, timeout=120, test=False):
 
 
 @arguments.checked
-def fence(node, confirm, test=False, by="pacemaker.fence"):
+def fence(
+    node: str, confirm: str, test: bool = False, by: str = "pacemaker.fence"
+) -> list[FencingEvent] | DryRun:
     """
     Fence a node: its power is cut, now.
 
@@ -462,7 +484,7 @@ def fence(node, confirm, test=False, by="pacemaker.fence"):
     return moves.fence(host(globals()), node, confirm, test, by)
 
 
-def takeover(node: str | None = None, resource: str = moves.GROUP) -> dict[str, Any]:
+def takeover(node: str | None = None, resource: str = GROUP) -> Takeover:
     """
     Return whether everything would start on the other node if the active one were lost now.
 
@@ -471,11 +493,11 @@ def takeover(node: str | None = None, resource: str = moves.GROUP) -> dict[str, 
     resource
         The id of a resource or group; default: the database group, with its addresses.
 
-    Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its
-    server counts too (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere),
-    ``node``, ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``code``, ``found`` and ``remedy``, the command
-    that fixes it. ``findings`` has the same with ``node`` and ``severity``: what is wrong with the service or its backups.
-    Raises an error when that cannot be told: no cluster here, or no such resource.
+    Pacemaker simulates the loss; nothing is changed. What the node itself says of its LUNs and its server counts too
+    (the attribute ``hadb-fitness``). Returns ``ready``, ``active`` (where it runs now, ``""`` for nowhere), ``node``,
+    ``left`` (resources that would not start) and ``obstacles``: the reasons, each with ``code``, ``found`` and
+    ``remedy``, the command that fixes it. ``findings`` has the same with ``node`` and ``severity``: what is wrong with
+    the service or its backups. Raises an error when that cannot be told: no cluster here, or no such resource.
 
     CLI Example:
 
@@ -490,7 +512,8 @@ def headline() -> str:
     """
     Return in one line whether the database runs and whether the other node can take over, or what is due.
 
-    The first line of ``salt-run hadb.status``, as far as this node knows it; it needs no Salt master. ``hadb-status`` prints it.
+    The first line of ``salt-run hadb.status``, as far as this node knows it; it needs no Salt master.
+    ``hadb-status`` prints it.
 
     CLI Example:
 
@@ -501,15 +524,16 @@ def headline() -> str:
     return readiness.headline(host(globals()))
 
 
-def device_faults(node: str) -> list[dict[str, Any]]:
+def device_faults(node: str) -> list[ReturnedFinding]:
     """
-    Internal. Return why this node could not fence another one by the devices that the pillar has for it beside its BMC.
+    Return why this node could not fence another one by the devices that the pillar has for it beside its BMC.
 
     node
         The node that would be fenced.
 
-    The agent of each device is asked for the power, and what it says about itself is held against the pillar. ``[{"found",
-    "remedy", "warning"}]``; nothing means that all devices answer for a machine that is on, or that there are none.
+    The agent of each device is asked for the power state, and its parameters are compared with the pillar. Nothing is
+    switched. Each reason has ``code``, ``found``, ``remedy`` and ``warning``. An empty list means that all devices
+    report a machine that is on, or that there are none.
 
     CLI Example:
 

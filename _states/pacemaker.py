@@ -1,30 +1,31 @@
 """Conditions of the Pacemaker cluster; each is applied on one node and holds for the whole cluster."""
 
-from pathlib import Path
+from functools import partial
 
-from hadb_core import files
 from hadb_core.errors import HadbError, Invalid, Refused
-from hadb_core.ops import cib, cib_adoption, cib_write, moves
-from hadb_core.outcome import carry_out, converge
-from hadb_core.pacemaker import cib_devices
-from hadb_core.pillar import document as documents
+from hadb_core.ops import cib, cib_adoption, cib_write, device_secrets, moves
+from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.plan import Plan, Step
+from hadb_core.settings import Document
 from hadb_minion import host
 
 __virtualname__ = "pacemaker"
 
 
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
 
 
-def configured(name, document):
+def configured(name: str, document: Document) -> StateResult:
     """
     The CIB holds everything that hadb wants, in one transaction if anything is missing.
 
     document
         The effective settings, as ``hadb.document`` returns them: no secret is needed. With
         ``pacemaker: {allow_restart: true}`` a change may restart or move the database.
+
+    The configuration is one document: it is read once, merged in memory, judged by ``crm_verify`` and
+    ``crm_simulate``, and written as one patch that fails when somebody else was faster.
 
     What operators hold (standby, bans, maintenance, stopped resources) and whatever is not hadb's is
     kept and reported. In test mode, and on a node where Pacemaker is not installed yet, the changes are
@@ -37,10 +38,11 @@ def configured(name, document):
           pacemaker.configured:
             - document: {{ document | json }}
     """
+    here = host(globals())
     allow_restart = document["pacemaker"]["allow_restart"]
 
-    def plan():
-        preview = cib_write.preview(host(globals()), document, allow_restart)
+    def plan() -> Plan:
+        preview = cib_write.preview(here, document, allow_restart)
         remarks = list(preview.plan.remarks)
         if preview.not_ready:
             if not __opts__["test"]:
@@ -53,13 +55,13 @@ def configured(name, document):
     return converge(
         name,
         plan=plan,
-        apply=lambda _: cib_write.apply(host(globals()), document, allow_restart),
+        apply=lambda _: cib_write.apply(here, document, allow_restart),
         test=__opts__["test"],
         done="The cluster is configured",
     )
 
 
-def secrets_present(name, document):
+def secrets_present(name: str, document: Document) -> StateResult:
     """
     This node has the secrets of fence devices that Pacemaker reads from files, for root only. None is shown.
 
@@ -76,38 +78,17 @@ def secrets_present(name, document):
           pacemaker.secrets_present:
             - document: {{ document | json }}
     """
-
-    def wanted():
-        return {
-            Path(name, file): text
-            for place, key in cib_devices.stored(document).items()
-            for file, text in cib_devices.store_files(place, documents.secret(__pillar__, key)).items()
-        }
-
-    def plan():
-        texts = wanted()
-        # Of each secret that hadb has stored it has a file of its own too, which the next state removes.
-        there = {
-            path for path in Path(name).glob("fence-*/*")
-            if Path(cib_devices.SECRETS, f"{path.parent.name.removeprefix('fence-')}-{path.stem}").exists()
-        }
-        wrong = [path for path in texts if files.read(path) != texts[path] or path.stat().st_mode & 0o077]
-        return Plan((
-            *(Step("write", str(path), "not as in the pillar" if path.exists() else None, "as in the pillar") for path in wrong),
-            *(Step("remove", str(path), "not in the pillar", None) for path in sorted(there - set(texts))),
-        ))
-
-    def apply(planned):
-        for step in planned.steps:
-            if step.do == "write":
-                files.replace(step.path, wanted()[Path(step.path)], mode=0o600)
-            else:
-                Path(step.path).unlink()
-
-    return converge(name, plan=plan, apply=apply, test=__opts__["test"], done="Pacemaker has the devices' secrets")
+    here = host(globals())
+    return converge(
+        name,
+        plan=lambda: device_secrets.plan(here, document, name),
+        apply=partial(device_secrets.apply, here, document, name),
+        test=__opts__["test"],
+        done="Pacemaker has the devices' secrets",
+    )
 
 
-def adoption_begun(name, document):
+def adoption_begun(name: str, document: Document) -> StateResult:
     """
     A cluster that was built by hand is in maintenance mode until ``adopted`` has given it hadb's configuration.
 
@@ -122,37 +103,32 @@ def adoption_begun(name, document):
           pacemaker.adoption_begun:
             - document: {{ document | json }}
     """
+    here = host(globals())
 
-    def plan():
-        answer = _adoption(document)
-        if not answer["goes"] or answer["under_way"]:
+    def plan() -> Plan:
+        adoption = cib_adoption.possible_adoption(here, document)
+        if not adoption["goes"] or adoption["under_way"]:
             return Plan()
         return Plan((Step("begin_adoption", "cluster maintenance mode", "off", "on"),))
 
     return converge(
         name,
         plan=plan,
-        apply=lambda _: cib_adoption.begin_adoption(host(globals()), document),
+        apply=lambda _: cib_adoption.begin_adoption(here, document),
         test=__opts__["test"],
         done="Nothing of the cluster has to wait",
     )
 
 
-def _adoption(document):
-    answer = cib_adoption.adoption(host(globals()), document)
-    if answer["refused"]:
-        raise Refused(answer["refused"])
-    return answer
-
-
-def adopted(name, document):
+def adopted(name: str, document: Document) -> StateResult:
     """
     A cluster that was built by hand has hadb's configuration; its database goes on running meanwhile.
 
     document
         As for ``configured``.
 
-    Until the end nobody would take over: the cluster is in maintenance mode. Does nothing once hadb has configured the cluster.
+    Until the end nobody would take over: the cluster is in maintenance mode. Does nothing once hadb has
+    configured the cluster.
 
     .. code-block:: yaml
 
@@ -160,24 +136,25 @@ def adopted(name, document):
           pacemaker.adopted:
             - document: {{ document | json }}
     """
+    here = host(globals())
 
-    def plan():
-        answer = _adoption(document)
-        if not answer["goes"] and not answer["under_way"]:
+    def plan() -> Plan:
+        adoption = cib_adoption.possible_adoption(here, document)
+        if not adoption["goes"] and not adoption["under_way"]:
             return Plan()
-        old = ", ".join(answer["goes"]) or "half changed"
-        return Plan((Step("adopt", "cluster configuration", old, "hadb's"),), tuple(answer["remarks"]))
+        old = ", ".join(adoption["goes"]) or "half changed"
+        return Plan((Step("adopt", "cluster configuration", old, "hadb's"),), tuple(adoption["remarks"]))
 
     return converge(
         name,
         plan=plan,
-        apply=lambda _: cib_adoption.adopt(host(globals()), document),
+        apply=lambda _: cib_adoption.adopt(here, document),
         test=__opts__["test"],
         done="The cluster's configuration is hadb's",
     )
 
 
-def settled(name, timeout=120, expected=None):
+def settled(name: str, timeout: float = 120, expected: list[str] | None = None) -> StateResult:
     """
     Pacemaker has nothing left to do and the resources are active. Changes nothing.
 
@@ -193,7 +170,7 @@ def settled(name, timeout=120, expected=None):
             - timeout: 180
     """
     test = __opts__["test"]
-    ret = {"name": name, "result": True, "changes": {}, "comment": "The cluster is settled"}
+    ret: StateResult = {"name": name, "result": True, "changes": {}, "comment": "The cluster is settled"}
     try:
         answer = moves.settled(host(globals()), 0 if test else timeout, expected)
     except HadbError as error:
@@ -207,7 +184,7 @@ def settled(name, timeout=120, expected=None):
     return ret
 
 
-def node_online(name, node=None):
+def node_online(name: str, node: str | None = None) -> StateResult:
     """
     A node takes part in the cluster and is not in standby.
 
@@ -223,28 +200,28 @@ def node_online(name, node=None):
           pacemaker.node_online:
             - node: db2
     """
-    node = node or name
+    here, node = host(globals()), node or name
 
-    def plan():
-        state = cib.status(host(globals()))
+    def plan() -> Plan:
+        state = cib.status(here)
         if not state["running"]:
             raise HadbError(f"cannot tell whether {node} is online: {state['reason']}")
         known = state["nodes"].get(node)
         if known is None or not known["online"]:
             raise Refused(f"node {node} is not in the cluster", "run `systemctl start pacemaker` there")
-        steps = [Step("online", f"node {node} standby", True, False, {"node": node})] if known["standby"] else []
-        return Plan(tuple(steps))
+        step = Step("online", f"node {node} standby", True, False, {"node": node})
+        return Plan((step,) if known["standby"] else ())
 
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(host(globals()), moves, steps),
+        apply=partial(carry_out, here, moves),
         test=__opts__["test"],
         done=f"{node} is online",
     )
 
 
-def maintenance(name, enabled=True):
+def maintenance(name: str, enabled: bool = True) -> StateResult:
     """
     The cluster is in maintenance mode, or is not; in it Pacemaker starts, stops and monitors nothing.
 
@@ -260,11 +237,12 @@ def maintenance(name, enabled=True):
           pacemaker.maintenance:
             - enabled: true
     """
+    here = host(globals())
 
-    def plan():
+    def plan() -> Plan:
         if not isinstance(enabled, bool):
             raise Invalid([f"maintenance takes true or false, not {enabled!r}"])
-        state = cib.status(host(globals()))
+        state = cib.status(here)
         if not state["running"]:
             raise HadbError(f"cannot tell whether the cluster is in maintenance mode: {state['reason']}")
         now = state["cluster"]["maintenance"]
@@ -274,7 +252,7 @@ def maintenance(name, enabled=True):
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(host(globals()), moves, steps),
+        apply=partial(carry_out, here, moves),
         test=__opts__["test"],
         done="The cluster is in maintenance mode" if enabled else "The cluster is not in maintenance mode",
     )

@@ -30,15 +30,6 @@ def joined(name: str, files: tuple[str, ...], run_all: Callable[..., Any], **dun
     return found
 
 
-def pacemaker(run_all: Callable[..., Any]) -> SimpleNamespace:
-    """Return the execution module ``pacemaker``."""
-    files = ("pacemaker", "pacemaker_operate", "pacemaker_takeover", "pacemaker_adopt")
-    found = joined("pacemaker", files, run_all, opts={"id": "db1"})
-    # The lock of backups would be that of the machine of the tests.
-    found.pacemaker_operate.holder = SimpleNamespace(take_or_name=lambda *_: None)
-    return found
-
-
 def corosync(run_all: Callable[..., Any], **dunders: Any) -> SimpleNamespace:
     """Return the execution module ``corosync``."""
     return joined("corosync", ("corosync", "corosync_daemon"), run_all, **dunders)

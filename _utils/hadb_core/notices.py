@@ -26,7 +26,7 @@ OF_COROSYNC = "/etc/corosync/corosync.conf"
 NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
 TOLD = 7
 """Seconds that an outage has lasted when it is reported."""
-_NOTICE = re.compile(r"(?:\[([a-z-]+)\] )?(.*?)(?:; (.*))?", re.DOTALL)
+_NOTICE = re.compile(r"\[([a-z-]+)\] (.*?)(?:; (.*))?", re.DOTALL)
 _NEXT_NOTICE = re.compile(r" (?=\[[a-z-]+\] )")
 _LONGEST = 400
 
@@ -59,11 +59,9 @@ def _plain(found: str) -> str:
 
 
 def read(said: str) -> list[Finding]:
-    """Return the findings in an attribute's value. A node of release 0.1.0 sends no code."""
-    if said in ("", WELL, FIT):
-        return []
+    """Return the findings in an attribute's value. ``WELL`` and ``FIT`` hold none."""
     matches = filter(None, map(_NOTICE.fullmatch, _NEXT_NOTICE.split(said)))
-    return [finding(parts[1] or "not-ready", parts[2], parts[3] or "") for parts in matches]
+    return [finding(parts[1], parts[2], parts[3] or "") for parts in matches]
 
 
 def value(said: str) -> str:

@@ -28,7 +28,7 @@ def converge(
     name: str,
     *,
     plan: Callable[[], Plan],
-    apply: Callable[[Plan], None],
+    apply: Callable[[Plan], object],
     test: bool,
     done: str,
 ) -> StateResult:

@@ -21,12 +21,16 @@ from chroots import chroot  # noqa: E402
 from cib_chroot import run_all  # noqa: E402
 from cib_cluster import Cluster  # noqa: E402
 from cib_document import captured  # noqa: E402
+from cib_host import with_pacemaker  # noqa: E402
 from corosync_pair import NODES, Pair, pair  # noqa: E402
-from joined_module import pacemaker  # noqa: E402
 
+from hadb_core.backup.store import settings  # noqa: E402
 from hadb_core.corosync import corosync_conf, corosync_wanted  # noqa: E402
+from hadb_core.ops import cib as cib_ops  # noqa: E402
+from hadb_core.ops import cib_write  # noqa: E402
 from hadb_core.pacemaker import cib_change, cib_merge  # noqa: E402
 from hadb_core.pacemaker.cib_wanted import wanted  # noqa: E402
+from support import load  # noqa: E402
 
 FIXTURES = ROOT / "test/unit"
 SETTLE = 120
@@ -55,7 +59,9 @@ def live(suite: str) -> None:
     """What a live cluster says: running, held, after a crash and a fence, and what it would do."""
     with tempfile.TemporaryDirectory(prefix="hadb-tool-", dir="/tmp") as home, Cluster(suite, Path(home)) as cluster:
         tool = cluster.run_all("db1")
-        module = pacemaker(tool)
+        host = with_pacemaker(tool)
+        module = load("_modules/pacemaker.py", host=host)
+        settings.LOCK = f"{home}/backup.lock"
         version = tool(["pacemakerd", "--version"])["stdout"].split()[1]
 
         def keep(name: str, text: str) -> None:
@@ -66,11 +72,11 @@ def live(suite: str) -> None:
                 keep(f"cib-{name}", tool(["cibadmin", "--query"])["stdout"])
             keep(f"crm_mon-{name}", tool(["crm_mon", "--one-shot", "--output-as=xml"])["stdout"])
 
-        module.apply(captured())
+        cib_write.apply(host, captured())
         module.settled(SETTLE)
         module.move("db1")
         look("running")
-        cib = module.pacemaker._live()[0]
+        cib = cib_ops.read(host)[0]
         moved = cib_merge.merge(cib, wanted(captured(vips={"nova": {"address": "10.20.0.60"}})))
         simulated = {"nothing": cib, "restart": moved, "fence": cib_change.lost(cib, "db2"), "takeover": cib_change.lost(cib, "db1")}
         for name, changed in simulated.items():
@@ -107,7 +113,9 @@ def waiting(suite: str) -> None:
     """What a live cluster says that does not go on: a start that fails everywhere, one without an end, fencing that fails."""
     with tempfile.TemporaryDirectory(prefix="hadb-tool-", dir="/tmp") as home, Cluster(suite, Path(home)) as cluster:
         tool = cluster.run_all("db2")
-        module = pacemaker(tool)
+        host = with_pacemaker(tool)
+        module = load("_modules/pacemaker.py", host=host)
+        settings.LOCK = f"{home}/backup.lock"
         version = tool(["pacemakerd", "--version"])["stdout"].split()[1]
 
         def look(name: str) -> None:
@@ -116,7 +124,7 @@ def waiting(suite: str) -> None:
         def server() -> dict[str, Any]:
             return module.status()["resources"]["db-server"]
 
-        module.apply(captured())
+        cib_write.apply(host, captured())
         module.settled(SETTLE)
         module.move("db1")
         for node in ("db1", "db2"):

@@ -11,9 +11,11 @@ from chroots import chroot
 from cib_chroot import agents_layer, run_all
 from cib_document import AGENT_SETS
 from cib_document import document as shipped
-from joined_module import pacemaker
+from cib_host import with_pacemaker
 
+from hadb_core.ops import cib_write
 from hadb_core.pacemaker import cib_change, cib_merge
+from support import load
 
 
 class Bench:
@@ -22,12 +24,21 @@ class Bench:
     def __init__(self, suite: str, agents: str, home: Path) -> None:
         self.suite, self.agents, self.cib = suite, agents, home / "cib.xml"
         self.run_all = run_all(chroot(suite), self.cib, agents_layer(home / "layer"))
-        self.module = pacemaker(self._counted)
+        self.host = with_pacemaker(self._counted)
+        self.module = load("_modules/pacemaker.py", host=self.host)
         self.calls: list[list[str]] = []
 
     def document(self, **changes: Any) -> dict[str, Any]:
         """Return the shipped defaults with this set of agents."""
         return shipped(AGENT_SETS[self.agents], **changes)
+
+    def apply(self, document: Any, allow_restart: bool = False) -> list[str]:
+        """Configure the cluster, and return what Pacemaker does then."""
+        return [str(action) for action in cib_write.apply(self.host, document, allow_restart)]
+
+    def changes(self, document: Any) -> dict[str, Any]:
+        """Return what would be configured."""
+        return cib_write.preview(self.host, document).plan.changes()
 
     def _counted(self, argv: list[str], **how: Any) -> dict[str, Any]:
         self.calls.append(argv)

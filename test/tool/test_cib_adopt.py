@@ -9,8 +9,9 @@ import pytest
 from chroots import AFFORDED
 from cib_cluster import Cluster
 from cib_document import document
-from joined_module import pacemaker
+from cib_host import with_pacemaker
 
+from hadb_core.ops import cib_adoption
 from hadb_core.pacemaker.cib_wanted import wanted
 from support import load
 
@@ -40,9 +41,9 @@ def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
         Cluster(suite, Path(home)) as cluster,
     ):
         tool = cluster.run_all("db1")
-        module = pacemaker(tool)
-        monkeypatch.setattr(module.pacemaker_adopt, "SAVED", Path(home, "before.xml"))
-        monkeypatch.setattr(module.pacemaker_adopt, "_UNDER_WAY", Path(home, "under-way.xml"))
+        module = load("_modules/pacemaker.py", host=with_pacemaker(tool))
+        monkeypatch.setattr(cib_adoption, "SAVED", Path(home, "before.xml"))
+        monkeypatch.setattr(cib_adoption, "_UNDER_WAY", Path(home, "under-way.xml"))
         done = tool(["crm", "configure", "load", "update", "-"], stdin=APPENDIX)
         assert done["retcode"] == 0, done["stderr"]
         cluster.wait(lambda: module.status()["resources"].get("db-mysql-p", {}).get("node"), 120)
@@ -55,7 +56,7 @@ def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
         site = document()
         # The stand-ins remember each name for itself; the real agents find the one volume and the one server.
         on(["touch", *(f"/run/hadb-tool-{name}" for name in wanted(site).service())])
-        state = load("_states/pacemaker.py", salt=module.salt)
+        state = load("_states/pacemaker.py", host=with_pacemaker(tool))
 
         done = state.adopted("x", site)
 

@@ -12,9 +12,12 @@ from chroots import AGENTS
 from cib_cluster import Cluster
 from cib_document import AGENT_SETS, without_vip
 from cib_document import document as shipped
-from joined_module import pacemaker
+from cib_host import with_pacemaker
 
+from hadb_core.backup.store import settings
 from hadb_core.errors import Refused
+from hadb_core.ops import cib as cib_ops
+from hadb_core.ops import cib_write
 from hadb_core.pacemaker import cib_merge
 from hadb_core.pacemaker.cib_wanted import wanted
 from support import load
@@ -29,9 +32,10 @@ class Live:
 
     def __init__(self, cluster: Cluster, agents: str) -> None:
         self.cluster, self.tool, self.agents = cluster, cluster.run_all("db1"), agents
-        self.module = pacemaker(self.tool)
-        self.state = load("_states/pacemaker.py", salt=self.module.salt)
-        self.dry = load("_states/pacemaker.py", salt=self.module.salt, opts={"test": True})
+        self.host = with_pacemaker(self.tool)
+        self.module = load("_modules/pacemaker.py", host=self.host)
+        self.state = load("_states/pacemaker.py", host=self.host)
+        self.dry = load("_states/pacemaker.py", host=self.host, opts={"test": True})
 
     def document(self, **changes: Any) -> dict[str, Any]:
         """Return the shipped defaults with this set of agents."""
@@ -43,6 +47,11 @@ class Live:
     def settled(self) -> None:
         answer = self.module.settled(SETTLE)
         assert answer["settled"], answer
+
+
+@pytest.fixture(autouse=True)
+def _own_lock_of_backups(monkeypatch, tmp_path):
+    monkeypatch.setattr(settings, "LOCK", str(tmp_path / "backup.lock"))
 
 
 @pytest.fixture(scope="module", params=AGENTS, ids="-".join)
@@ -99,19 +108,19 @@ def test_holds_of_operators_are_kept_and_told(live):
 
 
 def test_a_patch_that_somebody_overtook_is_not_written(live):
-    cib, _ = live.module.pacemaker._live()
+    cib, _ = cib_ops.read(live.host)
     live.tool(["crm_attribute", "--name", "batch-limit", "--update", "7"])
-    assert live.module.pacemaker._patched(cib, cib_merge.merge(cib, wanted(live.document()))) is False
+    assert cib_write._write_patch(live.host, cib, cib_merge.merge(cib, wanted(live.document()))) is False
     live.state.configured("x", live.document())
     assert live.module.configuration()["objects"]["property"]["batch-limit"] == "7"
 
 
 def test_a_busy_status_section_does_not_keep_a_patch_out(live):
-    cib, _ = live.module.pacemaker._live()
+    cib, _ = cib_ops.read(live.host)
     live.tool(["crm_attribute", "--node", "db1", "--name", "busy", "--update", "1", "--lifetime", "reboot"])
-    live.cluster.wait(lambda: cib_merge.version(live.module.pacemaker._live()[0]) != cib_merge.version(cib), SETTLE)
+    live.cluster.wait(lambda: cib_merge.version(cib_ops.read(live.host)[0]) != cib_merge.version(cib), SETTLE)
     epoch = live.epoch()
-    assert live.module.pacemaker._patched(cib, cib_merge.merge(cib, wanted(live.document(pacemaker={"stickiness": 77}))))
+    assert cib_write._write_patch(live.host, cib, cib_merge.merge(cib, wanted(live.document(pacemaker={"stickiness": 77}))))
     assert live.epoch() == epoch + 1
     live.state.configured("x", live.document())
 

@@ -11,8 +11,9 @@ import pytest
 from chroots import WITH_MARIADB
 from cib_cluster import NODES, Cluster
 from cib_document import AGENT_SETS, document
-from joined_module import pacemaker
+from cib_host import with_pacemaker
 
+from hadb_core.host import Host
 from hadb_core.pacemaker import cib_devices
 from support import load
 
@@ -38,7 +39,8 @@ def test_a_community_leaves_the_cib_and_the_device_goes_on_working(suite: str) -
         tempfile.TemporaryDirectory(prefix="hadb-tool-", dir="/tmp") as home,
         Cluster(suite, Path(home)) as cluster,
     ):
-        module, db1 = pacemaker(cluster.run_all("db1")), cluster.run_all("db1")
+        db1 = cluster.run_all("db1")
+        module = load("_modules/pacemaker.py", host=with_pacemaker(db1))
 
         def on_both(script: str, stdin: str = "") -> None:
             for node in NODES:
@@ -52,7 +54,8 @@ def test_a_community_leaves_the_cib_and_the_device_goes_on_working(suite: str) -
             """Set it in the device, and in the pillar of both nodes."""
             on_both("cat >/run/community", community)
             pillar = {"hadb": site(secrets={"community": community})}
-            state = load("_states/pacemaker.py", pillar=pillar).secrets_present(f"{home}/store", mended)
+            states = load("_states/pacemaker.py", host=Host(pillar=pillar))
+            state = states.secrets_present(f"{home}/store", mended)
             assert state["changes"] and "canary" not in json.dumps(state)
             on_both(f"mkdir -p {cib_devices.STORE}; cp -a {home}/store/. {cib_devices.STORE}")
 
@@ -62,7 +65,7 @@ def test_a_community_leaves_the_cib_and_the_device_goes_on_working(suite: str) -
 
         mended, configured = (
             site(secrets={"community": "(hidden)"}),
-            load("_states/pacemaker.py", salt=module.salt).configured,
+            load("_states/pacemaker.py", host=with_pacemaker(db1)).configured,
         )
         on_both("cat >/usr/sbin/fence_strip; chmod 755 /usr/sbin/fence_strip", AGENT)
         assert configured("x", site())["result"]

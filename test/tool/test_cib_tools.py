@@ -13,15 +13,33 @@ from cib_bench import Bench
 from cib_chroot import run_all
 from cib_document import AGENT_SETS, with_addresses_in_the_group, with_mandatory_orders, without_vip
 from cib_document import document as shipped
-from joined_module import pacemaker
+from cib_host import with_pacemaker
 
+from hadb_core.backup.store import settings
+from hadb_core.effects import cluster_control
 from hadb_core.errors import CommandFailed, HadbError, Refused
+from hadb_core.ops import cib as cib_ops
+from hadb_core.ops import cib_write
 from hadb_core.pacemaker import cib_change, cib_merge
 from hadb_core.pacemaker.cib_values import PROPERTIES, PROPERTIES_SINCE, release
 from hadb_core.pacemaker.cib_wanted import wanted
 from support import load
 
 OTHER = {"db1": "db2", "db2": "db1"}
+
+
+def refusal(host, document):
+    """Return why a configuration is refused before anything is written, or nothing."""
+    try:
+        cib_write.preview(host, document)
+    except Refused as error:
+        return str(error)
+    return ""
+
+
+@pytest.fixture(autouse=True)
+def _own_lock_of_backups(monkeypatch, tmp_path):
+    monkeypatch.setattr(settings, "LOCK", str(tmp_path / "backup.lock"))
 
 
 @pytest.fixture(scope="module", params=CIB_READERS, ids="-".join)
@@ -32,7 +50,7 @@ def prepared(request: pytest.FixtureRequest) -> Iterator[tuple[Bench, bytes, byt
         made = Bench(*request.param, Path(directory))
         made.two_nodes_online()
         fresh = made.cib.read_bytes()
-        made.module.apply(made.document())
+        made.apply(made.document())
         made.let_pacemaker_work()
         yield made, fresh, made.cib.read_bytes()
 
@@ -53,7 +71,7 @@ def built(prepared: tuple[Bench, bytes, bytes]) -> Bench:
 
 def test_a_fresh_configuration_is_one_epoch_and_everything_runs(bench):
     before = bench.epoch()
-    bench.module.apply(bench.document())
+    bench.apply(bench.document())
     assert bench.epoch() == before + 1
     bench.let_pacemaker_work()
     resources = bench.module.status()["resources"]
@@ -65,7 +83,7 @@ def test_a_fresh_configuration_is_one_epoch_and_everything_runs(bench):
 def test_a_second_application_only_reads(built):
     before = built.cib.read_bytes()
     built.calls.clear()
-    assert built.module.apply(built.document()) == []
+    assert built.apply(built.document()) == []
     assert built.calls == [["cibadmin", "--query"]]
     assert built.cib.read_bytes() == before
 
@@ -88,7 +106,7 @@ def test_an_operator_reads_and_edits_it_with_crm(built):
     assert (
         built.tool("crm", "-D", "plain", "configure", "load", "replace", f"{built.cib}.crm").returncode == 0
     )
-    assert built.module.plan(built.document())["changes"] == {}, "what crmsh writes means the same"
+    assert built.changes(built.document()) == {}, "what crmsh writes means the same"
 
 
 def test_every_parameter_is_known_to_its_agent_and_none_is_missing(built):
@@ -180,7 +198,7 @@ def test_a_simulated_online_starts_what_waited_for_the_node(built):
 
 def test_a_test_run_of_a_state_asks_but_never_changes(built, bench):
     """Every command of a test run is one that only reads, and the CIB stays as it is, byte for byte."""
-    state = load("_states/pacemaker.py", salt=built.module.salt, opts={"test": True})
+    state = load("_states/pacemaker.py", host=built.host, opts={"test": True})
     changed = built.document(pacemaker={"stickiness": 77})
     for cib in (bench.cib.read_bytes(), cib_merge.BLANK.encode()):
         built.cib.write_bytes(cib)
@@ -199,11 +217,11 @@ def test_an_address_is_not_changed_under_its_clients_unless_allowed(built):
     moved, before = built.document(vips={"nova": {"address": "10.20.0.60"}}), built.cib.read_bytes()
     node = built.module.where()
     told = f"would interrupt the clients of a VIP: restart vip-nova on {node} (resource definition change) [ip 10.20.0.50 -> 10.20.0.60]"
-    assert told in built.module.plan(moved)["refused"]
+    assert told in refusal(built.host, moved)
     with pytest.raises(Refused, match="restart vip-nova on"):
-        built.module.apply(moved)
+        built.apply(moved)
     assert built.cib.read_bytes() == before
-    done = built.module.apply(moved, allow_restart=True)
+    done = built.apply(moved, allow_restart=True)
     assert [action.split()[:2] for action in done] == [["restart", "vip-nova"]]
 
 
@@ -230,29 +248,29 @@ def test_a_cluster_whose_server_was_bound_to_its_addresses_is_changed_online(bui
     assert any("Restart db-server" in line for line in built.summary(f"--op-inject=vip-nova_monitor_5000@{node}=7"))
     built.cib.write_bytes(ET.tostring(with_mandatory_orders(built.root())))
     assert built.module.simulate(document=built.document())["actions"] == []
-    assert built.module.apply(built.document()) == []
-    assert built.module.plan(built.document())["changes"] == {}
+    assert built.apply(built.document()) == []
+    assert built.changes(built.document()) == {}
 
 
 def test_an_address_comes_and_goes_and_nothing_else_happens(built, monkeypatch):
     node = built.module.where()
     more = built.document(vips={"cinder": {"address": "10.20.0.52", "prefix_length": 24, "interface": "vec0"}})
-    assert built.module.apply(more) == [f"start vip-cinder on {node}"]
+    assert built.apply(more) == [f"start vip-cinder on {node}"]
     built.let_pacemaker_work()
     built.tool("crm_attribute", "--name=maintenance-mode", "--update=true")
-    assert "vip-cinder left the pillar and runs" in built.module.plan(built.document())["refused"]
+    assert "vip-cinder left the pillar and runs" in refusal(built.host, built.document())
     with pytest.raises(Refused, match="as in maintenance mode"):
-        built.module.apply(built.document())
+        built.apply(built.document())
     built.tool("crm_attribute", "--name=maintenance-mode", "--delete")
-    monkeypatch.setitem(built.module.salt, "pacemaker.settled", lambda **_: None)
+    monkeypatch.setattr(cluster_control, "settled", lambda *_, **__: None)
     with pytest.raises(HadbError, match="vip-cinder left the pillar and has not stopped"):
-        built.module.apply(built.document())
+        built.apply(built.document())
     assert "primitive vip-cinder" in built.module.configuration()["objects"], "it was removed while it ran"
-    monkeypatch.setitem(built.module.salt, "pacemaker.settled", lambda **_: built.let_pacemaker_work())
-    assert [action.partition(" (")[0] for action in built.module.apply(built.document())] == [f"stop vip-cinder on {node}"]
+    monkeypatch.setattr(cluster_control, "settled", lambda *_, **__: built.let_pacemaker_work())
+    assert [action.partition(" (")[0] for action in built.apply(built.document())] == [f"stop vip-cinder on {node}"]
     assert "primitive vip-cinder" not in built.module.configuration()["objects"]
     renamed = without_vip("nova", built.document(vips={"nova2": built.document()["vips"]["nova"]}))
-    assert "stop vip-nova" in built.module.plan(renamed)["refused"], "the same address under another name is an interruption"
+    assert "stop vip-nova" in refusal(built.host, renamed), "the same address under another name is an interruption"
 
 
 @pytest.mark.parametrize(
@@ -266,10 +284,10 @@ def test_an_address_comes_and_goes_and_nothing_else_happens(built, monkeypatch):
 def test_a_cluster_that_is_there_keeps_its_volume_and_address(bench, theirs, has):
     assert bench.tool("crm", "-F", "configure", "primitive", "p_site", *theirs.split()).returncode == 0
     before = bench.cib.read_bytes()
-    objections = bench.module.objections(bench.document())
+    objections = cib_ops.objections(bench.host, bench.document())
     assert [one["found"] for one in objections if one["found"].startswith(f"{has}")]
     with pytest.raises(Refused, match="belongs to the cluster resource p_site, which is not hadb's"):
-        bench.module.apply(bench.document())
+        bench.apply(bench.document())
     assert bench.cib.read_bytes() == before
 
 
@@ -278,8 +296,8 @@ def test_addresses_leave_the_group_they_were_in_and_nothing_is_interrupted(built
     built.let_pacemaker_work()
     before = built.epoch()
     assert built.module.simulate(document=built.document())["interrupted"] == []
-    assert built.module.apply(built.document()) == []
-    assert built.epoch() == before + 1 and built.module.plan(built.document())["changes"] == {}
+    assert built.apply(built.document()) == []
+    assert built.epoch() == before + 1 and built.changes(built.document()) == {}
 
 
 def test_an_address_takes_the_group_along_and_waits_for_nothing_but_its_place(built):
@@ -293,29 +311,29 @@ def test_another_set_of_agents_restarts_the_whole_group_and_is_refused_unless_al
     other = shipped(AGENT_SETS["hadb" if built.agents == "stock" else "stock"])
     before, members = built.cib.read_bytes(), wanted(other).service()
     assert built.module.simulate(document=other)["interrupted"] == list(members)
-    refused = built.module.plan(other)["refused"]
+    refused = refusal(built.host, other)
     with pytest.raises(Refused, match="would interrupt the database"):
-        built.module.apply(other)
+        built.apply(other)
     assert built.cib.read_bytes() == before
-    told = built.module.apply(other, allow_restart=True)
+    told = built.apply(other, allow_restart=True)
     for name in members:
         assert f"restart {name} on {built.module.where()}" in refused
         assert any(action.startswith(f"restart {name} ") for action in told)
     built.let_pacemaker_work()
-    assert built.module.plan(other)["changes"] == {}
+    assert built.changes(other) == {}
     assert all(resource["active"] for resource in built.module.status()["resources"].values())
 
 
 def test_another_fence_agent_does_not_touch_the_database(built):
     agent = "fence_hadb" if built.agents == "stock" else "fence_ipmilan"
-    actions = built.module.apply(built.document(fencing={"agent": agent}))
+    actions = built.apply(built.document(fencing={"agent": agent}))
     assert actions and all("fence-" in action for action in actions)
 
 
 def test_agents_that_this_node_lacks_are_refused_by_name(bench):
     """The chroot as Debian has it, without what hadb.pacemaker.agents and hadb.fencing.agent install."""
-    bare = pacemaker(run_all(chroot(bench.suite), bench.cib))
-    refused = bare.plan(bench.document())["refused"]
+    bare = with_pacemaker(run_all(chroot(bench.suite), bench.cib))
+    refused = refusal(bare, bench.document())
     missing = "ocf:hadb:address, ocf:hadb:filesystem, ocf:hadb:lvm, ocf:hadb:server, stonith:fence_hadb"
     assert (f"this node does not have {missing}." in refused) is (bench.agents == "hadb")
     assert bool(refused) is (bench.agents == "hadb")
@@ -327,7 +345,7 @@ def test_policies_and_monitors_change_without_touching_the_database(built):
         pacemaker={"stickiness": 500, "operations": {"fs": {"monitor": {"interval": 15}}}},
     )
     before = built.epoch()
-    actions = built.module.apply(changed)
+    actions = built.apply(changed)
     assert built.epoch() == before + 1
     assert all("fence-" in action for action in actions)
 
@@ -347,7 +365,7 @@ def test_holds_survive_and_are_told(built):
     ):
         assert built.tool(*argv).returncode == 0
     held = built.module.status()["holds"]
-    built.module.apply(built.document(pacemaker={"stickiness": 1}))
+    built.apply(built.document(pacemaker={"stickiness": 1}))
     assert built.module.status()["holds"] == held
     assert len(held) == 4
 
@@ -379,20 +397,20 @@ def test_refuses_the_first_configuration_while_a_node_is_missing(bench):
             states.remove(state)
     bench.cib.write_text(ET.tostring(root, encoding="unicode"), encoding="utf-8")
     with pytest.raises(Refused, match="db2 is not online, and would be fenced"):
-        bench.module.apply(bench.document())
+        bench.apply(bench.document())
 
 
 def test_refuses_what_pacemaker_would_not_accept(bench):
     theirs = '<primitive id="x" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="db-fs-instance_attributes"/></primitive>'
     assert bench.tool("cibadmin", "--create", "--scope=resources", f"--xml-text={theirs}").returncode == 0
     with pytest.raises(Refused, match="would not accept.*did not pass schema validation"):
-        bench.module.apply(bench.document())
+        bench.apply(bench.document())
 
 
 def test_a_patch_made_from_an_older_version_is_not_accepted(built):
     old, new = built.root(), cib_merge.merge(built.root(), wanted(built.document(pacemaker={"stickiness": 1})))
     assert built.tool("crm_attribute", "--name=batch-limit", "--update=5").returncode == 0
-    assert built.module._patched(old, new) is False
+    assert cib_write._write_patch(built.host, old, new) is False
 
 
 def test_a_healthy_pair_is_ready_to_take_over(built):

@@ -27,7 +27,7 @@ def built(request) -> Iterator[Bench]:
     with tempfile.TemporaryDirectory(prefix="hadb-tool-", dir="/tmp") as directory:
         made = Bench(request.param, "hadb", Path(directory))
         made.two_nodes_online()
-        made.module.apply(made.document())
+        made.apply(made.document())
         made.let_pacemaker_work()
         yield made
 

@@ -29,6 +29,7 @@ from hadb_core.backup.remote import restic
 from hadb_core.effects import db_client, redfish
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.host import Host
+from hadb_core.ops import readiness
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pillar import validate
 from hadb_core.pillar.schema_database import ACCOUNT, OFFSITE
@@ -215,8 +216,7 @@ def test_at_another_fence_device(run_all: Any, tmp_path: Path, monkeypatch: pyte
 
     def faults(password: str) -> Any:
         pillar = {"hadb": {"nodes": {"db1": {"fencing": {"other": {"secrets": {"password": password}}}}}}}
-        salt = {"cmd.run_all": there, "hadb.document": lambda: document}
-        return load("_modules/pacemaker_takeover.py", salt=salt, pillar=pillar).device_faults("db1")
+        return readiness.device_faults(Host(run_all=there, document=lambda: document, pillar=pillar), "db1")
 
     lines = "".join(
         f"{key}={value}\n" for key, value in cib_devices.parameters(document, "db1", "other").items()

@@ -85,7 +85,6 @@ CHECKS = (
     Check("heartbeat-silent", ERROR, PASSIVE, By.STATUS),
     Check("fence-device", ERROR, BOTH, By.STATUS),
     Check("bmc-key", ERROR, BOTH, 10, bmc.recognised),
-    Check("not-ready", ERROR, PASSIVE, By.STATUS),
     # The node could not run the database.
     Check("files-removed", ERROR, ACTIVE, 30, data.needed_files),
     Check("files-forbidden", ERROR, ACTIVE, 30, data.needed_files),

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import xml.etree.ElementTree as ET
-from typing import TYPE_CHECKING, TypedDict
+from pathlib import Path
+from typing import TypedDict
 
 from hadb_core.effects import cluster
 from hadb_core.errors import HadbError, Invalid
@@ -14,10 +15,8 @@ from hadb_core.pacemaker.cib_facts import Facts, shown_all
 from hadb_core.pacemaker.cib_objections import IN_FORCE
 from hadb_core.pacemaker.cib_simulation import Simulation
 from hadb_core.pacemaker.cib_status import ClusterStatus
-from hadb_core.resources import GROUP, SERVER
-
-if TYPE_CHECKING:
-    from hadb_core.settings import Document
+from hadb_core.resources import CIB_FILE, GROUP, SERVER
+from hadb_core.settings import Document
 
 
 class Configuration(TypedDict):
@@ -34,7 +33,7 @@ def read(host: Host) -> tuple[ET.Element, str]:
     """Return ``(CIB, "")`` of the running cluster, or ``(last known CIB, why it does not run)``."""
     if not host.find("cibadmin"):
         return cib_merge.parse(cib_merge.BLANK), "Pacemaker is not installed here"
-    return cluster.last_cib(host.run_all)
+    return cluster.last_cib(host.run_all, Path(CIB_FILE))
 
 
 def status(host: Host) -> ClusterStatus:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, TypedDict
+from typing import TypedDict
 
 from hadb_core import files, waiting
 from hadb_core.effects import cluster
@@ -15,9 +15,7 @@ from hadb_core.ops import cib, cib_write, moves
 from hadb_core.pacemaker import cib_merge, cib_wanted
 from hadb_core.pacemaker.cib_adopt import Predecessor, predecessor
 from hadb_core.pacemaker.cib_facts import label
-
-if TYPE_CHECKING:
-    from hadb_core.settings import Document
+from hadb_core.settings import Document
 
 SAVED = Path("/var/lib/hadb/cib-before-hadb.xml")
 # The old configuration has this name until the adoption has ended, so a later run knows that it has to go on.

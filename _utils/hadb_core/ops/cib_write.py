@@ -11,7 +11,7 @@ import xml.etree.ElementTree as ET
 from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from hadb_core.effects import cluster, cluster_control
 from hadb_core.errors import HadbError, NotReady, Refused
@@ -22,9 +22,7 @@ from hadb_core.pacemaker.cib_facts import secrets
 from hadb_core.pacemaker.cib_simulation import Action
 from hadb_core.pacemaker.cib_wanted import Wanted
 from hadb_core.plan import Plan
-
-if TYPE_CHECKING:
-    from hadb_core.settings import Document
+from hadb_core.settings import Document
 
 # crm_exit_t of Pacemaker's include/crm/common/results.h
 _OLD = 103

@@ -26,7 +26,7 @@ _SETS = ("property", "resource default")
 def plan(root: ET.Element, wanted: Wanted) -> Plan:
     """Return what has to change in a CIB, one step for each readable path.
 
-    All steps are carried out by one call (``pacemaker.apply``) as one transaction.
+    All steps are carried out by one call (``ops.cib_write.apply``) as one transaction.
 
     Raises :class:`~hadb_core.errors.Refused` where it cannot be done without damage.
     """

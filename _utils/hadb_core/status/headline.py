@@ -89,7 +89,7 @@ def findings(
 
 
 def _finding(node: str, one: Mapping[str, Any]) -> Finding:
-    return Finding(node, one.get("code", "not-ready"), "", one["found"], one["remedy"])
+    return Finding(node, one["code"], "", one["found"], one["remedy"])
 
 
 def _idle_device(cluster: Mapping[str, Any], where: str, bmc: str) -> Finding | None:
@@ -131,8 +131,7 @@ def badness(status: str) -> int:
 
 
 def _described(finding: Mapping[str, Any], separator: str) -> str:
-    # A node that still has the modules of 0.1.0 reports no code.
-    code, node, said = finding.get("code", ""), finding.get("node", ""), finding["found"]
+    code, node, said = finding["code"], finding.get("node", ""), finding["found"]
     # A check that runs on either node does not say on which.
     if (
         (row := table.row(code))

@@ -35,7 +35,7 @@ BY_THE_RUNNER = (
 BY_OTHER_TESTS = (
     "dbbackup.copy", "dbbackup.offsite", "dbbackup.fetch", "dbbackup.offsite_configured",
     "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
-    "pacemaker.adoption_begun", "pacemaker.adopted", "pacemaker.begin_adoption", "hadb.adoption", "hadb.adoptable",
+    "pacemaker.adoption_begun", "pacemaker.adopted", "hadb.adoption", "hadb.adoptable",
     "dbtls.status", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
     "sbd.status", "sbd.lun", "sbd.relied_on", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",

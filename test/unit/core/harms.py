@@ -225,14 +225,6 @@ def stop_monitor(host):
     host.attributes[notices.SERVICE, host.name] = ""
 
 
-def run_old_release(host):
-    stop_monitor(host)
-    host.attributes |= {
-        (notices.SERVICE, host.name): "ok",
-        (notices.FITNESS, host.name): "LUN 36 is gone; look",
-    }
-
-
 def silence(host):
     host.is_witnessed = False
 
@@ -406,7 +398,6 @@ HARMS = (
     of_scheduler("node-outdated", "too old to join db1", leave_the_cluster),
     Harm("heartbeat-silent", "no heartbeat for 20 s", wait_for_token),
     Harm("fence-device", "cannot fence it", stop_fence_device),
-    Harm("not-ready", "LUN 36 is gone", later=run_old_release),
     Harm("monitor-stopped", "does not report", later=stop_monitor),
     Harm("rule-missing", "lacks hadb's rule", remove_rule),
     Harm("pinned", "keeps the database on db1", pin),

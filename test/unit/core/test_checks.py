@@ -29,7 +29,6 @@ from harms import (
 )
 
 import hadb_clusters
-import hadb_salt
 from documents import ROOT
 from hadb_core import notices
 from hadb_core.checks import (
@@ -66,8 +65,8 @@ ONLY_ON = {"there is no interface vec0 for the VIPs": PASSIVE, "fence-device": P
 ONLY_ON["file-differs"] = ONLY_ON["cannot use the directory"] = PASSIVE
 # Verify has a proof for these, under that proof's code.
 PROOFS = {"node-outdated": "cluster", "fence-device": "fencing"}
-# Errors that verify only warns of: somebody wants a standby, and the others end by themselves or with the upgrade.
-PASSING = ("standby", "node-joining", "heartbeat-silent", "not-ready")
+# Errors that verify only warns of: somebody wants a standby, and the others end by themselves.
+PASSING = ("standby", "node-joining", "heartbeat-silent")
 
 
 def roles(harm):
@@ -522,7 +521,6 @@ def test_a_stopped_pacemaker_cannot_tell_unless_there_is_no_cluster_yet(passive)
         ("halvm", "path-lost"),
         ("dbnode", "port-taken"),
         ("corosync_daemon", "corosync-restart-due"),
-        ("pacemaker_takeover", "cib-unsaved"),
     ],
 )
 def test_each_modules_unfit_is_a_filter(passive, file, code):

@@ -34,7 +34,6 @@ COMPUTED = {
     "_CODE": {"volume-untakeable"},
     "_UNSTARTABLE": {"server-unstartable"},
     "one.get('code', 'fencing')": {"fencing"},
-    "one.get('code', 'not-ready')": {"not-ready"},
     "hold.code": {"standby", "maintenance", "held"},
     "one.code": {one.code for one in (*timeouts.OF_SBD, *timeouts.OF_VOLUME)},
     "kind": {"user", "group"},

@@ -150,8 +150,8 @@ def test_one_notice_hides_no_other_and_a_servers_words_forge_none():
     assert notices.read(notices.written()) == notices.read("fit") == notices.read("") == []
 
 
-def test_a_notice_of_an_old_release_has_no_code():
+def test_a_notice_is_read_from_the_answer_of_attrd_updater():
     said = notices.value(
-        'name="hadb-fitness" host="db2" value="LUN 36 is not there; `multipath -ll` there"\n'
+        'name="hadb-fitness" host="db2" value="[lun-unseen] LUN 36 is not there; `multipath -ll` there"\n'
     )
-    assert notices.read(said) == [finding("not-ready", "LUN 36 is not there", "`multipath -ll` there")]
+    assert notices.read(said) == [finding("lun-unseen", "LUN 36 is not there", "`multipath -ll` there")]

@@ -15,6 +15,7 @@ class Commands:
 
     def __init__(self) -> None:
         self.expected: list[tuple[Sequence[str], dict[str, Any]]] = []
+        self.done: list[Sequence[str]] = []
         self.inputs: list[str | None] = []
         self.files: list[tuple[str, int]] = []
 
@@ -32,6 +33,7 @@ class Commands:
         assert self.expected, f"unexpected: {argv}"
         wanted, answer = self.expected.pop(0)
         assert argv[: len(wanted)] == wanted
+        self.done.append(argv)
         self.inputs.append(stdin)
         paths = [Path(word) for word in argv if word.endswith(".xml")]
         self.files += [(path.read_text(), path.stat().st_mode & 0o777) for path in paths]

@@ -5,13 +5,18 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from types import SimpleNamespace
+from types import ModuleType
 
 import pytest
+from cib_host import with_pacemaker
 from command_queue import Commands
-from joined_module import pacemaker
 
+from hadb_core.backup.store import settings
+from hadb_core.effects import cluster_control
+from hadb_core.host import Host
+from hadb_core.ops import cib
 from hadb_core.pacemaker import cib_health, cib_merge
+from support import load
 
 VERSIONS = ("2.1.5", "3.0.0", "3.0.3")
 
@@ -66,9 +71,15 @@ def commands() -> Iterator[Commands]:
 
 
 @pytest.fixture
-def module(commands: Commands, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SimpleNamespace:
-    """The execution module on a node that has Pacemaker."""
-    loaded = pacemaker(commands.run_all)
-    monkeypatch.setattr(loaded.pacemaker, "_SAVED", tmp_path / "cib.xml")
-    monkeypatch.setattr(loaded.pacemaker_operate, "_PAUSE", 0)
-    return loaded
+def host(commands: Commands, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Host:
+    """A node that has Pacemaker."""
+    monkeypatch.setattr(cib, "CIB_FILE", str(tmp_path / "cib.xml"))
+    monkeypatch.setattr(settings, "LOCK", str(tmp_path / "backup.lock"))
+    monkeypatch.setattr(cluster_control, "_PAUSE", 0)
+    return with_pacemaker(commands.run_all)
+
+
+@pytest.fixture
+def module(host: Host) -> ModuleType:
+    """The execution module on that node."""
+    return load("_modules/pacemaker.py", host=host)

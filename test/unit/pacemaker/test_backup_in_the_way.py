@@ -16,6 +16,8 @@ from hadb_core import files
 from hadb_core.backup.store import holder, settings
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
+from hadb_core.host import Host
+from hadb_core.ops import cib, moves, readiness
 from hadb_core.resources import FILESYSTEM, GROUP
 from support import load
 
@@ -30,29 +32,35 @@ class Node:
         self.jobs = [{"pid": os.getpid(), "fun": "dbbackup.make", "jid": "42"}]
         self.orders: list[object] = []
         self.at_order: Callable[[], object] = lambda: None
-        salt = {
-            "pacemaker.status": self._status,
-            "pacemaker.takeover": lambda *_: {"ready": True, "obstacles": []},
-            "saltutil.running": lambda: self.jobs,
-            "cmd.run_all": None,
-        }
-        self.module = load("_modules/pacemaker_operate.py", salt=salt, opts={"id": "rack1"})
-        self.running = load("_modules/dbbackup_running.py", salt=salt, opts={"id": "rack1"}).running
-        vars(self.module).update(
-            socket=SimpleNamespace(gethostname=lambda: "db1"),
-            preference=SimpleNamespace(move=self._order),
-            fresh=SimpleNamespace(against_a_move=lambda _: []),
-            _run=self._order,
-            _objects=lambda _: {},
-            _elsewhere=lambda *_: ["elsewhere"],
-            _rests=lambda *_: True,
-            settled=lambda *_: {"settled": True, "lacking": []},
+        host = Host(run_all=self._run, minion_id="rack1", jobs=lambda: self.jobs)
+        self.module = load("_modules/pacemaker.py", host=host)
+        self.running = load("_modules/dbbackup.py", host=host).running
+        settled = {"settled": True, "lacking": []}
+        monkeypatch.setattr(cib, "status", self._status)
+        monkeypatch.setattr(
+            readiness, "takeover", lambda *_: {"ready": True, "obstacles": [], "findings": []}
         )
+        for name, value in {
+            "socket": SimpleNamespace(gethostname=lambda: "db1"),
+            "preference": SimpleNamespace(move=self._order),
+            "cluster_control": SimpleNamespace(
+                settled=lambda *_: settled, stop=lambda *order: self._order(*order) or settled
+            ),
+            "fresh": SimpleNamespace(against_a_move=lambda _: []),
+            "_require_resource": lambda *_: {},
+            "_parts_elsewhere": lambda *_: ["elsewhere"],
+            "_is_at_rest": lambda *_: True,
+        }.items():
+            monkeypatch.setattr(moves, name, value)
         monkeypatch.setattr(holder, "_MOMENT", 0)
 
-    def _status(self) -> dict[str, Any]:
+    def _status(self, _host: Host) -> dict[str, Any]:
         resources = {FILESYSTEM: {"node": self.volume_on}}
         return {"running": True, "nodes": ["db1", "db2"], "resources": resources}
+
+    def _run(self, argv: list[str], **_how: object) -> dict[str, Any]:
+        self._order(*argv)
+        return {"retcode": 0}
 
     def _order(self, *order: object) -> list[str]:
         self.orders.append(order)

@@ -10,6 +10,8 @@ import pytest
 from cib_document import document
 from inline_snapshot import snapshot
 
+from hadb_core.host import Host
+from hadb_core.ops import readiness
 from hadb_core.pacemaker import cib_agents, cib_devices
 from hadb_core.pacemaker.cib_facts import facts
 from hadb_core.pacemaker.cib_wanted import Wanted, wanted
@@ -91,7 +93,7 @@ def test_pacemakers_files_of_secrets_are_private_and_only_hadbs_own_are_removed(
     (tmp_path / "db2-strip-community").touch()
 
     def state(wanted: dict[str, Any], test: bool = False) -> Any:
-        module = load("_states/pacemaker.py", pillar={"hadb": nodes}, opts={"test": test})
+        module = load("_states/pacemaker.py", host=Host(pillar={"hadb": nodes}), opts={"test": test})
         return module.secrets_present(str(store), wanted)
 
     assert state(nodes, test=True)["changes"] == state(nodes)["changes"] != {}
@@ -176,9 +178,8 @@ def test_each_device_is_asked_for_the_power_with_its_secrets_by_standard_input(
 
     device = STRIP | {"secrets": {"password": "tops-3cret"}}
     pillar = {"hadb": {"nodes": {"db2": {"fencing": {"strip": device}}}}}
-    salt = {"hadb.document": lambda: site("strip"), "cmd.run_all": run_all}
-    module = load("_modules/pacemaker_takeover.py", salt=salt, pillar=pillar)
-    assert [one["found"] for one in module.device_faults("db2")] == said
+    host = Host(run_all=run_all, document=lambda: site("strip"), pillar=pillar)
+    assert [one["found"] for one in readiness.device_faults(host, "db2")] == said
     assert "tops-3cret" not in str([argv for argv, _ in asked])
     assert asked[1][1].splitlines() == [
         "action=status",

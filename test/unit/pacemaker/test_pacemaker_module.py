@@ -8,7 +8,10 @@ from command_queue import MON, QUERY
 from inline_snapshot import snapshot
 
 from hadb_core.errors import CommandFailed, HadbError, Invalid, Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import cib_write
 from refusal import refused
+from support import load
 
 VERIFY = ["crm_verify", "--verbose", "--xml-pipe"]
 SIMULATE = ["crm_simulate", "--simulate", "--xml-pipe", "--output-as=xml"]
@@ -17,9 +20,13 @@ DIFF = '<diff format="2"><version><source epoch="5"/><target epoch="5" num_updat
 
 
 @pytest.fixture
-def not_installed(module, monkeypatch):
-    monkeypatch.setattr(module.pacemaker.salt.utils.path, "which", lambda name: None)
-    return module
+def blank(commands):
+    return Host(run_all=commands.run_all, find=lambda _: None)
+
+
+@pytest.fixture
+def not_installed(blank):
+    return load("_modules/pacemaker.py", host=blank)
 
 
 def changed():
@@ -44,16 +51,16 @@ def test_a_failing_program_is_not_a_stopped_daemon(module, commands):
 
 
 def test_a_plan_for_a_cluster_without_quorum_has_its_changes_and_says_what_they_wait_for(
-    module, commands, real
+    host, commands, real
 ):
     cib, mon = (
         real("cib-running"),
         real("crm_mon-running").replace('with_quorum="true"', 'with_quorum="false"'),
     )
     commands.expect(QUERY, out=cib).expect(QUERY, out=cib).expect(MON, out=mon)
-    answer = module.plan(changed())
-    assert list(answer["changes"]) == snapshot(["primitive vip-nova param ip"])
-    assert "the cluster has no quorum" in answer["not_ready"] and answer["refused"] == ""
+    answer = cib_write.preview(host, changed())
+    assert list(answer.plan.changes()) == snapshot(["primitive vip-nova param ip"])
+    assert "the cluster has no quorum" in answer.not_ready
 
 
 def test_garbage_is_not_an_empty_cluster(module, commands):
@@ -82,9 +89,9 @@ def test_where_the_database_runs(module, commands, real):
     assert module.where() == "db1"
 
 
-def test_where_is_an_error_when_nothing_is_known(module, not_installed):
+def test_where_is_an_error_when_nothing_is_known(not_installed):
     with refused(HadbError, "it is not known where db-server runs: Pacemaker is not installed here"):
-        module.where()
+        not_installed.where()
 
 
 def test_where_is_an_error_for_an_unknown_resource(module, commands, real):
@@ -100,22 +107,29 @@ def test_the_configuration_names_what_is_hadbs(module, commands, real):
     assert found["objects"]["primitive db-fs"]["param directory"] == "/dbmnt"
 
 
-def test_a_blank_node_predicts_without_running_anything(not_installed):
-    answer = not_installed.plan(document())
-    assert "group db" in answer["changes"] and answer["refused"] == ""
+def test_a_blank_node_predicts_without_running_anything(blank):
+    assert "group db" in cib_write.preview(blank, document()).plan.changes()
 
 
-def test_a_stopped_cluster_predicts_against_its_last_configuration(module, commands, real, tmp_path):
+def test_a_blank_node_is_not_settled(not_installed):
+    assert not_installed.settled(timeout=0)["lacking"] == [
+        "Pacemaker does not run here: Pacemaker is not installed here"
+    ]
+
+
+def test_a_stopped_cluster_predicts_against_its_last_configuration(host, commands, real, tmp_path):
     (tmp_path / "cib.xml").write_text(real("cib-running"))
     commands.expect(QUERY, code=102)
-    assert list(module.plan(changed())["changes"]) == snapshot(["primitive vip-nova param ip"])
+    assert list(cib_write.preview(host, changed()).plan.changes()) == snapshot(
+        ["primitive vip-nova param ip"]
+    )
 
 
-def test_nothing_to_do_costs_one_query(module, commands, real):
+def test_nothing_to_do_costs_one_query(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
-    assert module.plan(document())["changes"] == {}
+    assert cib_write.preview(host, document()).plan.changes() == {}
     commands.expect(QUERY, out=real("cib-running"))
-    assert module.apply(document()) == []
+    assert not cib_write.apply(host, document())
 
 
 def expect_judgement(commands, real, simulated="crm_simulate-nothing"):
@@ -124,11 +138,11 @@ def expect_judgement(commands, real, simulated="crm_simulate-nothing"):
     commands.expect(SIMULATE, out=real(simulated)).expect(SIMULATE, out=real("crm_simulate-nothing"))
 
 
-def test_one_patch_bound_to_the_version_it_was_made_from(module, commands, real):
+def test_one_patch_bound_to_the_version_it_was_made_from(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real)
     commands.expect(["crm_diff", "--original"], out=DIFF, code=1).expect(PATCH)
-    assert module.apply(changed()) == []
+    assert not cib_write.apply(host, changed())
     target = ET.fromstring(commands.inputs[-1]).find("version/target")
     assert (target.get("epoch"), target.get("num_updates")) == ("6", "0")
     assert [mode for _, mode in commands.files] == [0o600, 0o600]
@@ -143,19 +157,19 @@ def later(text, epoch=0, updates=0):
     return ET.tostring(root, encoding="unicode")
 
 
-def test_a_change_of_the_status_in_between_does_not_matter(module, commands, real):
+def test_a_change_of_the_status_in_between_does_not_matter(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real)
     busy = later(real("cib-running"), updates=7)
     commands.expect(["crm_diff"], out=DIFF, code=1).expect(PATCH, code=103).expect(QUERY, out=busy).expect(
         PATCH
     )
-    module.apply(changed())
+    cib_write.apply(host, changed())
     source = ET.fromstring(commands.inputs[-1]).find("version/source")
     assert source.get("num_updates") == ET.fromstring(busy).get("num_updates")
 
 
-def test_a_change_of_the_configuration_in_between_is_read_and_judged_again(module, commands, real):
+def test_a_change_of_the_configuration_in_between_is_read_and_judged_again(host, commands, real):
     theirs = later(real("cib-running"), epoch=1)
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real)
@@ -163,11 +177,11 @@ def test_a_change_of_the_configuration_in_between_is_read_and_judged_again(modul
     commands.expect(QUERY, out=theirs)
     expect_judgement(commands, real)
     commands.expect(["crm_diff"], out=DIFF, code=1).expect(PATCH)
-    module.apply(changed())
+    cib_write.apply(host, changed())
 
 
-def test_a_configuration_that_never_rests_ends_in_an_error(module, commands, real, monkeypatch):
-    monkeypatch.setattr(module.pacemaker, "_TRIES", 2)
+def test_a_configuration_that_never_rests_ends_in_an_error(host, commands, real, monkeypatch):
+    monkeypatch.setattr(cib_write, "_TRIES", 2)
     for epoch in (0, 1):
         commands.expect(QUERY, out=later(real("cib-running"), epoch))
         expect_judgement(commands, real)
@@ -177,44 +191,44 @@ def test_a_configuration_that_never_rests_ends_in_an_error(module, commands, rea
         HadbError,
         "the cluster's configuration was changed by somebody else 2 times meanwhile. What to do: find out who writes it, then run again",
     ):
-        module.apply(changed())
+        cib_write.apply(host, changed())
 
 
-def test_a_change_that_restarts_the_database_is_refused_before_anything_is_written(module, commands, real):
+def test_a_change_that_restarts_the_database_is_refused_before_anything_is_written(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real, "crm_simulate-restart")
     with refused(
         Refused,
         "this change would interrupt the database: restart db-server on db1 (required vip-nova start); restart vip-nova on db1 (resource definition change) [ip 10.20.0.50 -> 10.20.0.60]. What to do: correct the pillar; or, if you want this, choose a maintenance window and set hadb:pacemaker:allow_restart for one run",
     ):
-        module.apply(changed())
+        cib_write.apply(host, changed())
 
 
-def test_the_plan_tells_the_refusal(module, commands, real):
+def test_the_plan_tells_the_refusal(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real, "crm_simulate-restart")
-    answer = module.plan(changed())
-    assert "restart vip-nova on db1" in answer["refused"]
+    with pytest.raises(Refused, match="restart vip-nova on db1"):
+        cib_write.preview(host, changed())
 
 
-def test_a_restart_can_be_allowed_and_is_told(module, commands, real):
+def test_a_restart_can_be_allowed_and_is_told(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real, "crm_simulate-restart")
     commands.expect(["crm_diff"], out=DIFF, code=1).expect(PATCH)
-    assert "restart vip-nova on db1" in module.apply(changed(), allow_restart=True)[1]
+    assert "restart vip-nova on db1" in str(cib_write.apply(host, changed(), allow_restart=True)[1])
 
 
-def test_a_fence_cannot_be_allowed(module, commands, real):
+def test_a_fence_cannot_be_allowed(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real, "crm_simulate-fence")
     with refused(
         Refused,
         "with this configuration Pacemaker would: fence db2 (peer is no longer part of the cluster). What to do: bring the node online, then run again",
     ):
-        module.apply(changed(), allow_restart=True)
+        cib_write.apply(host, changed(), allow_restart=True)
 
 
-def test_what_crm_verify_rejects_is_refused(module, commands, real):
+def test_what_crm_verify_rejects_is_refused(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     commands.expect(QUERY, out=real("cib-running")).expect(MON, out=real("crm_mon-running"))
     commands.expect(VERIFY, code=78, err="error: CIB did not pass schema validation")
@@ -222,7 +236,7 @@ def test_what_crm_verify_rejects_is_refused(module, commands, real):
         Refused,
         "Pacemaker would not accept this configuration: error: CIB did not pass schema validation. What to do: correct the pillar",
     ):
-        module.apply(changed())
+        cib_write.apply(host, changed())
 
 
 LIST = "<pacemaker-result><agents>{}</agents></pacemaker-result>"
@@ -250,33 +264,35 @@ def expect_agents(commands, real, ours, fencing):
     ],
 )
 def test_a_change_that_names_an_agent_this_node_lacks_is_refused(
-    module, commands, real, ours, fencing, missing
+    host, commands, real, ours, fencing, missing
 ):
     expect_agents(commands, real, ours, fencing)
     with pytest.raises(
         Refused, match=f"this node does not have {missing}. What to do: apply hadb on both nodes"
     ):
-        module.apply(shipped(), allow_restart=True)
+        cib_write.apply(host, shipped(), allow_restart=True)
 
 
-def test_a_change_of_agents_that_are_all_here_is_judged_like_any_other(module, commands, real):
+def test_a_change_of_agents_that_are_all_here_is_judged_like_any_other(host, commands, real):
     expect_agents(commands, real, ["address", "filesystem", "lvm", "server"], ["fence_hadb"])
     commands.expect(VERIFY)
     commands.expect(SIMULATE, out=real("crm_simulate-restart")).expect(
         SIMULATE, out=real("crm_simulate-nothing")
     )
-    assert "restart db-server on db1" in module.plan(shipped())["refused"]
+    with pytest.raises(Refused, match="restart db-server on db1"):
+        cib_write.preview(host, shipped())
 
 
-def test_only_agents_that_are_new_to_the_cluster_are_asked_for(module, commands, real):
+def test_only_agents_that_are_new_to_the_cluster_are_asked_for(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     commands.expect(QUERY, out=real("cib-running")).expect(MON, out=real("crm_mon-running"))
     commands.expect(["crm_resource", "--list-agents=stonith"], out=LIST.format(""))
     changed_fencing = document(nodes=SITE["nodes"], fencing={"agent": "fence_hadb"})
-    assert "does not have stonith:fence_hadb" in module.plan(changed_fencing)["refused"]
+    with pytest.raises(Refused, match="does not have stonith:fence_hadb"):
+        cib_write.preview(host, changed_fencing)
 
 
-def test_a_list_of_agents_that_cannot_be_had_is_not_an_empty_one(module, commands, real):
+def test_a_list_of_agents_that_cannot_be_had_is_not_an_empty_one(host, commands, real):
     commands.expect(QUERY, out=real("cib-running"))
     commands.expect(QUERY, out=real("cib-running")).expect(MON, out=real("crm_mon-running"))
     commands.expect(
@@ -284,21 +300,21 @@ def test_a_list_of_agents_that_cannot_be_had_is_not_an_empty_one(module, command
     )
     commands.expect(["pacemakerd", "--version"], out="Pacemaker 3.0.0")
     with pytest.raises(Unreadable):
-        module.apply(shipped())
+        cib_write.apply(host, shipped())
 
 
-def test_a_stopped_cluster_is_not_configured(module, commands):
+def test_a_stopped_cluster_is_not_configured(host, commands):
     commands.expect(QUERY, code=102)
     with refused(
         Refused,
         "the cluster cannot be configured: Pacemaker does not run here. What to do: apply hadb.cluster.start on both nodes",
     ):
-        module.apply(document())
+        cib_write.apply(host, document())
 
 
-def test_a_bad_document_is_refused_before_anything_is_read(module):
+def test_a_bad_document_is_refused_before_anything_is_read(host):
     with pytest.raises(Invalid):
-        module.apply(document(pacemaker={"properties": {"nonsense": 1}}))
+        cib_write.apply(host, document(pacemaker={"properties": {"nonsense": 1}}))
 
 
 def expect_simulation(commands, real, changed="crm_simulate-restart"):
@@ -435,8 +451,8 @@ def test_properties_come_from_each_daemon_where_crm_attribute_cannot_list_them(
     assert ("based-only" in found) is version.startswith("2.")
 
 
-def test_a_status_that_never_rests_is_not_overtaken_for_ever(module, commands, real, monkeypatch):
-    monkeypatch.setattr(module.pacemaker, "_TRIES", 1)
+def test_a_status_that_never_rests_is_not_overtaken_for_ever(host, commands, real, monkeypatch):
+    monkeypatch.setattr(cib_write, "_TRIES", 1)
     commands.expect(QUERY, out=real("cib-running"))
     expect_judgement(commands, real)
     commands.expect(["crm_diff"], out=DIFF, code=1).expect(PATCH, code=103)
@@ -445,4 +461,4 @@ def test_a_status_that_never_rests_is_not_overtaken_for_ever(module, commands, r
         HadbError,
         "the cluster's configuration was changed by somebody else 1 times meanwhile. What to do: find out who writes it, then run again",
     ):
-        module.apply(changed())
+        cib_write.apply(host, changed())

@@ -1,17 +1,20 @@
 """The operators' verbs: what they run, what they refuse, and that they tell the truth afterwards."""
 
 import xml.etree.ElementTree as ET
-from types import SimpleNamespace
 
 import pytest
 from command_queue import MON, QUERY
 from inline_snapshot import snapshot
 
+from hadb_core import waiting
+from hadb_core.effects import cluster_control
 from hadb_core.errors import CommandFailed, HadbError, Invalid, Refused
 from refusal import refused
+from support import own_clock
 
 WAIT = ["crm_resource", "--wait"]
 SIMULATE = ["crm_simulate", "--simulate"]
+META = ["crm_resource", "--meta", "--resource", "db"]
 CLEAR = ["crm_resource", "--clear", "--resource", "db", "--node", "db2"]
 
 
@@ -37,10 +40,18 @@ def with_constraint(text, name):
     return ET.tostring(root, encoding="unicode")
 
 
-def at(module, *seconds):
-    """Let the module see these times, one after the other; nobody else's clock is touched."""
-    clock = iter(seconds)
-    module.pacemaker_operate.time = SimpleNamespace(monotonic=lambda: next(clock), sleep=lambda _: None)
+@pytest.fixture
+def slow(commands, monkeypatch):
+    """Return a function that says how many seconds each ``crm_resource --wait`` takes; nothing else takes any."""
+
+    def take(*seconds):
+        def now():
+            return sum(seconds[: sum(argv[:2] == WAIT for argv in commands.done)])
+
+        for module in (waiting, cluster_control):
+            own_clock(monkeypatch, module, monotonic=now, sleep=lambda _: None)
+
+    return take
 
 
 def test_settled_waits_until_everything_is_active(module, commands, real):
@@ -49,8 +60,8 @@ def test_settled_waits_until_everything_is_active(module, commands, real):
     assert answer["settled"] and answer["lacking"] == []
 
 
-def test_settled_looks_again_until_the_time_is_over(module, commands, real):
-    at(module, 0, 0, 1, 1, 60)
+def test_settled_looks_again_until_the_time_is_over(module, commands, real, slow):
+    slow(1, 59)
     for left in (30, 29):
         commands.expect_status(real).expect([*WAIT, f"--timeout={left}"], code=124).expect_status(real)
     answer = module.settled(timeout=30)
@@ -70,8 +81,8 @@ def test_settled_without_a_cluster_asks_no_tool_to_wait(module, commands):
     )
 
 
-def test_a_transition_that_does_not_end_is_not_settled(module, commands, real):
-    at(module, 0, 0, 100)
+def test_a_transition_that_does_not_end_is_not_settled(module, commands, real, slow):
+    slow(100)
     commands.expect_status(real).expect([*WAIT, "--timeout=60"], code=124).expect_status(real)
     assert module.settled(timeout=60)["lacking"] == snapshot(["a transition is in progress"])
 
@@ -131,6 +142,20 @@ def test_nothing_is_forgotten_while_pacemaker_is_at_work(module, commands, real)
 def test_what_waits_for_a_cleanup_is_cleaned_up_when_that_is_asked_for(module, commands, real):
     commands.expect_status(real).expect(["crm_resource", "--cleanup"]).expect_status(real)
     assert module.cleanup(timeout=0)["settled"]
+
+
+def test_a_stop_says_what_still_runs(module, commands, real):
+    commands.expect(QUERY, out=real("cib-running"))
+    commands.expect([*META, "--set-parameter=target-role", "--parameter-value=Stopped"])
+    commands.expect_status(real).expect_status(real)
+    answer = module.stop(timeout=0)
+    assert not answer["settled"] and "db-server still runs on db1" in answer["lacking"]
+
+
+def test_a_start_lifts_the_stop_and_waits(module, commands, real):
+    commands.expect(QUERY, out=real("cib-running")).expect([*META, "--delete-parameter=target-role"])
+    expect_settled(commands, real)
+    assert module.start()["settled"]
 
 
 def test_a_ban_names_resource_and_node(module, commands, real):

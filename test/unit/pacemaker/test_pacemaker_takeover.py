@@ -5,7 +5,7 @@ from __future__ import annotations
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
+from types import ModuleType
 
 import pytest
 from command_queue import QUERY, Commands
@@ -24,7 +24,7 @@ PEER_STALL = [*FITNESS[:3], "hadb-peer-stall", "--node", "localhost"]
 
 
 def test_pacemaker_is_asked_what_becomes_of_the_loss(
-    module: SimpleNamespace, commands: Commands, real: Real
+    module: ModuleType, commands: Commands, real: Real
 ) -> None:
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(
         SIMULATE, out=real("crm_simulate-takeover")
@@ -44,12 +44,14 @@ def test_pacemaker_is_asked_what_becomes_of_the_loss(
 
 
 def test_a_node_that_says_it_sees_no_lun_is_not_ready(
-    module: SimpleNamespace, commands: Commands, real: Real
+    module: ModuleType, commands: Commands, real: Real
 ) -> None:
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(
         SIMULATE, out=real("crm_simulate-takeover")
     )
-    commands.expect(FITNESS, out='name="hadb-fitness" host="db2" value="LUN 36 is not there"')
+    commands.expect(
+        FITNESS, out='name="hadb-fitness" host="db2" value="[lun-unseen] LUN 36 is not there; look"'
+    )
     answer = module.takeover()
     assert not answer["ready"] and [one["found"] for one in answer["obstacles"]] == ["LUN 36 is not there"]
 
@@ -100,9 +102,7 @@ def test_a_stall_counts_that_the_active_node_could_only_tell_its_peer(
     )
 
 
-def test_a_node_says_in_one_line_how_things_are(
-    module: SimpleNamespace, commands: Commands, real: Real
-) -> None:
+def test_a_node_says_in_one_line_how_things_are(module: ModuleType, commands: Commands, real: Real) -> None:
     commands.expect_status(real).expect(QUERY, out=real("cib-running")).expect(QUERY, out=real("cib-running"))
     commands.expect(SIMULATE, out=real("crm_simulate-takeover")).expect(FITNESS, code=6)
     assert module.headline() == "OK: database on db1, db2 can take over"
@@ -112,7 +112,7 @@ def test_a_node_says_in_one_line_how_things_are(
     )
 
 
-def test_without_a_cluster_nothing_is_said(module: SimpleNamespace, commands: Commands) -> None:
+def test_without_a_cluster_nothing_is_said(module: ModuleType, commands: Commands) -> None:
     commands.expect(QUERY, code=102)
     with pytest.raises(
         HadbError, match="cannot tell whether a failover is possible: Pacemaker does not run here"
