@@ -200,8 +200,8 @@ def authkey_import(sealed: str, replace: bool = False) -> str:
     sealed
         What :func:`authkey_export` or :func:`authkey_new` answered on the other node.
     replace
-        Also where this node has another one. A running Corosync goes on with that until all nodes have the new one and one is
-        told to read its files again: :func:`reload`.
+        Also where this node has another one. A running Corosync goes on with that until all nodes have the new one
+        and one is told to read its files again: :func:`reload`.
 
     CLI Example:
 
@@ -231,8 +231,9 @@ def pending() -> corosync_runtime.Pending:
     """Return what the file says and the running Corosync does not do yet.
 
     ``{"running": True, "version": "3.1.9", "file": "<sha256>", "impact": "none" | "reload" | "restart", "changes":
-    {path: {"old": ..., "new": ...}}}``. The version is that of the running program, which may be older than the installed
-    one. ``device_due`` is added where ``corosync-qdevice`` has to start or to end. When Corosync does not run nothing is pending.
+    {path: {"old": ..., "new": ...}}}``. The version is that of the running program, which may be older than the
+    installed one. ``device_due`` is added where ``corosync-qdevice`` has to start or to end. When Corosync does not run
+    nothing is pending.
 
     CLI Example:
 

@@ -249,8 +249,8 @@ def access(address: str) -> ipmi_access.Access:
     address
         The address of the *other* node's BMC.
 
-    ``{"power": "on" | "off" | "unknown", "faults": [{"code": ..., "found": ..., "remedy": ..., "warning": False}]}``. A fault with
-    ``warning`` does not prevent fencing. One with ``"for": node`` is about what that node could not do.
+    ``{"power": "on" | "off" | "unknown", "faults": [{"code": ..., "found": ..., "remedy": ..., "warning": False}]}``.
+    A fault with ``warning`` does not prevent fencing. One with ``"for": node`` is about what that node could not do.
 
     CLI Example:
 

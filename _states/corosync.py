@@ -173,7 +173,9 @@ def loaded(name: str, nodes: dict[str, str]) -> StateResult:
 
 
 def device_ready(name: str, nodes: dict[str, str], cluster_name: str, device: QuorumDevice) -> StateResult:
-    """Ensure that the quorum device runs and that both nodes have a certificate of its CA. Runs **on the master**, in an orchestration.
+    """Ensure that the quorum device runs and that both nodes have a certificate of its CA.
+
+    Runs **on the master**, in an orchestration.
 
     nodes
         Node -> minion id.

@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from hadb_core.host import Host
+
 NODES = {"db1": ["172.16.1.1", "172.16.2.1"], "db2": ["172.16.1.2", "172.16.2.2"]}
 
 # Every node has the same chroot, but its own /etc/corosync, /run, /dev/shm and network.
@@ -118,6 +120,10 @@ class Pair:
         """Mend a cable."""
         for namespace in self.namespace.values():
             _ip("netns", "exec", namespace, "nft", f"delete chain netdev cut hb{link}")
+
+    def host(self, node: str) -> Host:
+        """Return a node for the operations. Its programs are where the commands run, so all count as installed."""
+        return Host(run_all=self.run_all(node), find=str)
 
     def run_all(self, node: str) -> Callable[..., dict[str, Any]]:
         """Return a stand-in for Salt's ``cmd.run_all`` that runs the command on a node."""

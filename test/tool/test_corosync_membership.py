@@ -8,17 +8,19 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from types import SimpleNamespace
+from types import ModuleType
 
 import chroots
 import pytest
 from corosync_pair import NODES, Pair, pair, until
-from joined_module import corosync as joined
 
 from hadb_core import timeouts
 from hadb_core.corosync import corosync_conf, corosync_runtime, corosync_wanted
 from hadb_core.errors import CommandFailed, Refused
+from hadb_core.ops import corosync as corosync_ops
+from hadb_core.ops import corosync_config
 from hadb_core.status import reports
+from support import load
 
 pytestmark = [
     pytest.mark.timed,
@@ -45,30 +47,33 @@ def nodes(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Pair]:
 
 
 @pytest.fixture
-def corosync(nodes: Pair) -> SimpleNamespace:
-    module = joined(nodes.run_all("db1"))
-    module.salt["corosync.configuration"] = lambda: (nodes.scratch / "db1/corosync.conf").read_text()
-    return module
+def corosync(nodes: Pair, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
+    monkeypatch.setattr(corosync_config, "configuration", (nodes.scratch / "db1/corosync.conf").read_text)
+    return load("_modules/corosync.py", host=nodes.host("db1"))
 
 
-def formed(nodes: Pair, corosync: SimpleNamespace) -> None:
+def icmap(nodes: Pair, node: str) -> corosync_runtime.Cmap:
+    return corosync_ops._cmap(nodes.host(node), "icmap")
+
+
+def formed(nodes: Pair, corosync: ModuleType) -> None:
     for node in NODES:
         nodes.start(node)
     until(lambda: members(corosync) == ["db1", "db2"] and all(peers(corosync)))
 
 
-def members(corosync: SimpleNamespace) -> list[str]:
+def members(corosync: ModuleType) -> list[str]:
     try:
         return corosync.membership().get("members", [])
     except CommandFailed:
         return []  # it is starting and does not answer yet
 
 
-def peers(corosync: SimpleNamespace) -> list[bool]:
+def peers(corosync: ModuleType) -> list[bool]:
     return [link["peers"]["db2"] for link in corosync.membership()["links"]]
 
 
-def test_two_nodes_form_a_quorate_membership_over_both_links(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_two_nodes_form_a_quorate_membership_over_both_links(nodes: Pair, corosync: ModuleType) -> None:
     formed(nodes, corosync)
     assert corosync.membership() == {
         "running": True, "node_id": 1, "name": "db1", "members": ["db1", "db2"], "quorate": True,
@@ -81,7 +86,7 @@ def test_two_nodes_form_a_quorate_membership_over_both_links(nodes: Pair, corosy
     assert corosync.pending()["changes"] == {}
 
 
-def test_the_status_tells_ring_votes_and_what_the_links_are_like(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_the_status_tells_ring_votes_and_what_the_links_are_like(nodes: Pair, corosync: ModuleType) -> None:
     formed(nodes, corosync)
     found = corosync.status()
     assert found["votes"] == {"expected": 2, "highest_expected": 2, "total": 2, "quorum": 1}
@@ -93,7 +98,7 @@ def test_the_status_tells_ring_votes_and_what_the_links_are_like(nodes: Pair, co
 
 @pytest.mark.parametrize("linked", [True, False])
 def test_a_disk_that_takes_no_writes_does_not_end_corosync_when_the_other_node_is_lost(
-    linked: bool, nodes: Pair, corosync: SimpleNamespace
+    linked: bool, nodes: Pair, corosync: ModuleType
 ) -> None:
     formed(nodes, corosync)
     run, folder = nodes.run_all("db1"), "/var/lib/corosync"
@@ -105,7 +110,7 @@ def test_a_disk_that_takes_no_writes_does_not_end_corosync_when_the_other_node_i
     until(lambda: members(corosync) == ["db1"] if linked else nodes.daemons["db1"].poll() is not None)
 
 
-def test_a_cut_cable_shows_its_link_down_and_costs_no_member(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_cut_cable_shows_its_link_down_and_costs_no_member(nodes: Pair, corosync: ModuleType) -> None:
     formed(nodes, corosync)
     rounds = corosync._cmap("stats")["stats.srp.gather_entered"]
     # At once: libknet is slowest to give up a link that has just come up.
@@ -117,7 +122,7 @@ def test_a_cut_cable_shows_its_link_down_and_costs_no_member(nodes: Pair, corosy
     assert corosync._cmap("stats")["stats.srp.gather_entered"] == rounds, "the token was lost"
 
 
-def test_a_short_silence_or_an_interface_that_goes_down_costs_no_token(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_short_silence_or_an_interface_that_goes_down_costs_no_token(nodes: Pair, corosync: ModuleType) -> None:
     def count(what: str) -> int:
         return corosync._cmap("stats")[f"stats.{what}"]
 
@@ -146,21 +151,21 @@ def test_a_short_silence_or_an_interface_that_goes_down_costs_no_token(nodes: Pa
     assert not costs_the_token(lambda: nodes.switch_off(0), 5)
 
 
-def test_a_node_alone_after_boot_waits_for_the_other(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_node_alone_after_boot_waits_for_the_other(nodes: Pair, corosync: ModuleType) -> None:
     nodes.start("db1")
     until(lambda: members(corosync) == ["db1"])
     alone = corosync.membership()
     assert (alone["quorate"], alone["waiting_for_all"]) == (False, True)
 
 
-def test_a_node_whose_peer_died_goes_on_with_quorum(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_node_whose_peer_died_goes_on_with_quorum(nodes: Pair, corosync: ModuleType) -> None:
     formed(nodes, corosync)
     nodes.kill("db2")
     until(lambda: members(corosync) == ["db1"])
     assert corosync.membership()["quorate"] is True
 
 
-def test_a_node_with_another_key_is_not_let_in(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_node_with_another_key_is_not_let_in(nodes: Pair, corosync: ModuleType) -> None:
     nodes.configure("db2", wanted(), bytes(256))
     nodes.start("db1")
     nodes.start("db2")
@@ -170,7 +175,7 @@ def test_a_node_with_another_key_is_not_let_in(nodes: Pair, corosync: SimpleName
 
 
 def test_a_token_change_waits_for_a_reload_which_reaches_both_nodes(
-    nodes: Pair, corosync: SimpleNamespace
+    nodes: Pair, corosync: ModuleType
 ) -> None:
     formed(nodes, corosync)
     for node in NODES:
@@ -178,13 +183,12 @@ def test_a_token_change_waits_for_a_reload_which_reaches_both_nodes(
     assert corosync.pending()["changes"]["totem.token"] == {"old": "1000", "new": "2000"}
     corosync.reload()
     until(lambda: corosync.pending()["changes"] == {})
-    other = joined(nodes.run_all("db2"))
-    assert other._cmap("icmap")["runtime.config.totem.token"] == 2000
+    assert icmap(nodes, "db2")["runtime.config.totem.token"] == 2000
     assert members(corosync) == ["db1", "db2"]
 
 
 def test_a_cipher_change_is_taken_by_a_reload_without_losing_a_member(
-    nodes: Pair, corosync: SimpleNamespace
+    nodes: Pair, corosync: ModuleType
 ) -> None:
     formed(nodes, corosync)
     for node in NODES:
@@ -194,7 +198,7 @@ def test_a_cipher_change_is_taken_by_a_reload_without_losing_a_member(
     assert members(corosync) == ["db1", "db2"]
 
 
-def test_a_port_change_is_refused_as_a_reload(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_port_change_is_refused_as_a_reload(nodes: Pair, corosync: ModuleType) -> None:
     formed(nodes, corosync)
     for node in NODES:
         nodes.configure(node, wanted(port=6000), KEY)
@@ -203,7 +207,7 @@ def test_a_port_change_is_refused_as_a_reload(nodes: Pair, corosync: SimpleNames
         corosync.reload()
 
 
-def test_a_silent_node_is_told_while_a_long_token_still_waits_for_it(nodes: Pair, corosync: SimpleNamespace) -> None:
+def test_a_silent_node_is_told_while_a_long_token_still_waits_for_it(nodes: Pair, corosync: ModuleType) -> None:
     for node in NODES:
         nodes.configure(node, wanted(token=12_000, consensus=60_000), KEY)
     formed(nodes, corosync)
@@ -217,11 +221,10 @@ def test_a_silent_node_is_told_while_a_long_token_still_waits_for_it(nodes: Pair
 
 
 def test_a_reload_to_the_token_of_an_lacp_bond_keeps_the_membership_and_outlasts_a_silent_cable(
-    nodes: Pair, corosync: SimpleNamespace
+    nodes: Pair, corosync: ModuleType
 ) -> None:
     bond = timeouts.Bond("bond1", "802.3ad")
     needed = timeouts.token_for(bond, 10)
-    other = joined(nodes.run_all("db2"))
 
     def configure(node: str, token: int | None) -> None:
         settings = {**SETTINGS, "token": token, "consensus": 250, "token_retransmits_before_loss_const": 10}
@@ -232,8 +235,7 @@ def test_a_reload_to_the_token_of_an_lacp_bond_keeps_the_membership_and_outlasts
         for node, token in zip(NODES, tokens, strict=True):
             configure(node, token)
         corosync.reload()
-        running = (corosync, other)
-        until(lambda: tuple(corosync_runtime.token(one._cmap("icmap")).timeout_ms for one in running) == tokens)
+        until(lambda: tuple(corosync_runtime.token(icmap(nodes, node)).timeout_ms for node in NODES) == tokens)
 
     def losses() -> list[int]:
         keys = ("stats.srp.gather_entered", "stats.knet.node2.link0.down_count")

@@ -19,6 +19,7 @@ from cib_chroot import run_all
 
 from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.fencing.ipmi_answers import same_machine
+from hadb_core.host import Host
 from support import ROOT, load
 
 pytestmark = [
@@ -52,16 +53,7 @@ def module(
         **other,
     }
     document = {"nodes": {"db1": {"bmc": account}}, "fencing": {"cipher": cipher, "privlvl": privlvl}}
-
-    def run_all(argv: list[str], timeout: float, **_salt: Any) -> dict[str, Any]:
-        done = subprocess.run(argv, capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL)
-        return {"retcode": done.returncode, "stdout": done.stdout, "stderr": done.stderr}
-
-    return load(
-        "_modules/ipmitool.py",
-        salt={"cmd.run_all": run_all, "hadb.document": lambda: document},
-        pillar={"hadb": {"nodes": {"db1": {"bmc": account}}}},
-    )
+    return load("_modules/ipmitool.py", host=Host(document=lambda: document, pillar={"hadb": document}))
 
 
 @pytest.fixture

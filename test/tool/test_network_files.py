@@ -12,7 +12,8 @@ from documents import document
 from hadb_core.errors import Refused
 from hadb_core.heartbeat import heartbeat_networkd, heartbeat_plan, heartbeat_wanted
 from hadb_core.heartbeat.heartbeat_managers import MANAGERS
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import heartbeat
 
 SITE, LAN = "/etc/netplan/50-site.yaml", "eno1: {addresses: [192.0.2.11/24]}"
 EVERY_CARD = "[Match]\nName=en*\n[Network]\nDHCP=yes\n"
@@ -61,15 +62,12 @@ def boot(host, files):
 
 
 def facts(host, monkeypatch):
-    module = load(
-        "_modules/heartbeat.py", salt={"cmd.run_all": host.run_all, "corosync.running": lambda: False}
-    )
+    node = Host(run_all=host.run_all, find=lambda name: None if name in ("ifup", "corosync") else name)
     host.type("ln -sf /nowhere /run/enabled")
     with monkeypatch.context() as patch:
-        patch.setattr(module.salt.utils.path, "which", lambda name: name != "ifup")
-        patch.setattr(module, "_ROOT", host.home)
-        patch.setattr(module, "_NETWORKD_AT_BOOT", host.home / "run/enabled")
-        return module.facts()
+        patch.setattr(heartbeat, "_ROOT", host.home)
+        patch.setattr(heartbeat, "_NETWORKD_AT_BOOT", host.home / "run/enabled")
+        return heartbeat.facts(node)
 
 
 @pytest.mark.parametrize(

@@ -29,7 +29,7 @@ from hadb_core.backup.remote import restic
 from hadb_core.effects import db_client, redfish
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.host import Host
-from hadb_core.ops import readiness
+from hadb_core.ops import bmc_passwords, readiness
 from hadb_core.pacemaker import cib_devices
 from hadb_core.pillar import validate
 from hadb_core.pillar.schema_database import ACCOUNT, OFFSITE
@@ -148,14 +148,13 @@ def test_at_the_server(node: Node, run_all: Any, monkeypatch: pytest.MonkeyPatch
 
 def bmc_module(run_all: Any, fencing: dict[str, Any], **bmc: str) -> Any:
     nodes = {"db1": {"bmc": {"address": ADDRESS, "username": "hadb", **bmc}}}
-    salt = {"cmd.run_all": run_all, "hadb.document": lambda: {"nodes": nodes, "fencing": fencing}}
-    return load("_modules/ipmitool.py", salt=salt, pillar={"hadb": {"nodes": nodes}})
+    settings = {"nodes": nodes, "fencing": fencing}
+    host = Host(run_all=run_all, document=lambda: settings, pillar={"hadb": settings})
+    return load("_modules/ipmitool.py", host=host)
 
 
 def password_file(directory: Path, name: str, password: str) -> None:
-    load("_modules/ipmitool_passwords.py", pillar={"key": password}).write_password(
-        name, "key", str(directory)
-    )
+    bmc_passwords.write_password(Host(pillar={"key": password}), name, "key", str(directory))
 
 
 @pytest.mark.skipif(not shutil.which("ipmi_sim"), reason="needs openipmi and ipmitool")

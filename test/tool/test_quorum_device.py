@@ -8,9 +8,11 @@ from pathlib import Path
 import chroots
 import pytest
 from corosync_pair import _START, NODES, Pair, _ip, pair, until
-from joined_module import corosync, joined
 
 from hadb_core.corosync import corosync_conf, corosync_wanted, quorum
+from hadb_core.host import Host
+from hadb_core.ops import corosync, corosync_config
+from support import load
 
 pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 
@@ -76,9 +78,11 @@ class Site:
             inside(["mkdir", "-p", RUN])
             return inside(["corosync-qdevice" if argv[1] == "restart" else "true"], **how)
 
-        found = joined("qdevice", ("qdevice",), run_all)
-        found.qdevice._OF_NODE = self.nodes.scratch / node / "qdevice/net/nssdb"
-        found.qdevice._OF_DEVICE = self.nodes.scratch / node / "qnetd/nssdb"
+        found = load("_modules/qdevice.py", host=Host(run_all=run_all, find=str))
+        # A copy for each node, which has its certificates in a folder of its own.
+        found.qdevice = load("_utils/hadb_core/ops/qdevice.py")
+        found.qdevice._NODE_DATABASE = self.nodes.scratch / node / "qdevice/net/nssdb"
+        found.qdevice._DEVICE_DATABASE = self.nodes.scratch / node / "qnetd/nssdb"
         found.qdevice._listens = lambda *_: False
         return found
 
@@ -89,12 +93,10 @@ class Site:
 
     def reload(self, **more) -> None:
         self.configure(**more)
-        module = corosync(self.nodes.run_all("db1"))
-        module.salt["corosync.configuration"] = lambda: (self.nodes.scratch / "db1/corosync.conf").read_text()
-        module.reload()
+        corosync.reload(self.nodes.host("db1"))
         for node in NODES:
             self.module(node).follow()
-        assert module.pending()["changes"] == {}
+        assert corosync.pending(self.nodes.host("db1"))["changes"] == {}
 
     def told(self, node: str) -> str:
         return self.nodes.run_all(node)(["corosync-quorumtool", "-s"])["stdout"]
@@ -108,8 +110,9 @@ class Site:
 
 
 @pytest.fixture(params=chroots.AFFORDED)
-def site(request, tmp_path: Path):
+def site(request, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     with pair(chroots.chroot(request.param), tmp_path) as nodes:
+        monkeypatch.setattr(corosync_config, "configuration", (nodes.scratch / "db1/corosync.conf").read_text)
         made = Site(nodes)
         try:
             made.configure()

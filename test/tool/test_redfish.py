@@ -22,6 +22,7 @@ from documents import document
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import NotStarted
 from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, PASSWORD, PRIVILEGE, SILENT, SYSTEM
+from hadb_core.host import Host
 from hadb_core.pacemaker import cib_fencing
 from hadblab import redfish_bmc
 from support import ROOT, load
@@ -57,11 +58,8 @@ def site(bmc: dict[str, str]) -> dict[str, Any]:
 
 def ipmitool(login: dict[str, str]) -> Any:
     """Return the execution module of a site with this BMC."""
-    return load(
-        "_modules/ipmitool.py",
-        salt={"hadb.document": lambda: site(login)},
-        pillar={"hadb": {"nodes": {"db1": {"bmc": {"password": login["password"]}}}}},
-    )
+    pillar = {"hadb": {"nodes": {"db1": {"bmc": {"password": login["password"]}}}}}
+    return load("_modules/ipmitool.py", host=Host(document=lambda: site(login), pillar=pillar))
 
 
 def fence(settings: dict[str, Any], action: str, scratch: Path) -> tuple[int, str]:

@@ -15,6 +15,7 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -22,13 +23,17 @@ from bmc_simulator import Simulator
 from fence_agent import Agent, result
 from redfish_bmc import MACHINE, OTHER, UUID, Scripted, scripted
 
-import hadb_salt
+import hadb_remote
 from documents import document
 from hadb_core.checks import bmc as check
 from hadb_core.checks import fresh
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding
+from hadb_core.host import Host
+from hadb_core.ops import bmc as bmc_ops
+from hadb_core.ops import bmc_passwords, corosync
+from hadb_core.orch.remote import Answers
 from hadb_core.process import directly
 from support import load, offered
 
@@ -78,12 +83,15 @@ class Site:
         bmcs["db2"].machine["UUID"] = OTHER
         self.keys = {node: self.renew(node) for node in ADDRESSES}
         patch.setattr(redfish, "CLIENT", str(home / "db1/redfish"))
-        self.master = {
-            "hadb.document": lambda: self.settings,
-            "hadb.faults": list,
-            "hadb_master.ask": self._ask,
-        }
-        patch.setattr(hadb_salt, "functions", lambda opts, cluster=None: self.master)
+        patch.setattr(corosync, "membership", lambda _: {"members": set(ADDRESSES) - self.dead})
+        patch.setattr(bmc_passwords, "passwords", lambda _, wanted: dict.fromkeys(wanted))
+        patch.setattr(bmc_ops, "local_address", lambda _: None)
+        pillar = {"hadb": {"nodes": {name: {"bmc": {"password": SECRET}} for name in ADDRESSES}}}
+        self.host = Host(document=lambda: self.settings, pillar=pillar)
+        own = SimpleNamespace(opts={}, document=self.host.document, faults=list, run_options=dict)
+        self.master = hadb_remote.Master(own)
+        patch.setattr(self.master, "send", self._send)
+        patch.setattr(hadb_remote, "master_for", lambda opts, cluster=None: self.master)
 
     def bmc(self, node: str) -> dict[str, str]:
         found: dict[str, str] = self.settings["nodes"][node]["bmc"]
@@ -100,37 +108,24 @@ class Site:
         """Be this node, and return its Salt functions."""
         self.patch.setattr(socket, "gethostname", lambda: node)
         self.patch.setattr(known_bmcs, "DIRECTORY", self.home / node / "known")
-        pillar = {"hadb": {"nodes": {name: {"bmc": {"password": SECRET}} for name in ADDRESSES}}}
-        salt: dict[str, Any] = {
-            "hadb.document": lambda: self.settings,
-            "corosync.membership": lambda: {"members": set(ADDRESSES) - self.dead},
-            "ipmitool.passwords": dict.fromkeys,
-            "saltutil.refresh_pillar": lambda wait: True,
-        }
-        module = load("_modules/ipmitool.py", salt=salt, pillar=pillar)
-        self.patch.setattr(module, "local_address", lambda: None)
-        salt |= offered(module, "ipmitool") | offered(
-            load("_modules/ipmitool_keys.py", salt=salt), "ipmitool"
-        )
         # The machines of a test have no DMI.
-        asked = salt["ipmitool.identity"]
-        own = {"db1": UUID, "db2": OTHER}[node].replace("-", "")
-        salt["ipmitool.identity"] = lambda address: (
-            (said := asked(address)) | {"is_own": "same" if said["guid"] == own else "different"}
-        )
-        return salt
+        (self.home / node / "uuid").write_text({"db1": UUID, "db2": OTHER}[node])
+        self.patch.setattr(bmc_ops, "_OWN_UUID", self.home / node / "uuid")
+        functions = offered(load("_modules/ipmitool.py", host=self.host), "ipmitool")
+        return functions | {"saltutil.refresh_pillar": lambda wait: True}
 
-    def _ask(self, function: str, arg: list[Any], kwarg: Any, nodes: dict[str, str]) -> dict[str, Any]:
+    def _send(self, function: str, arg: list[Any], kwarg: Any, nodes: dict[str, str]) -> Answers[Any]:
         assert not self.dead & set(nodes)
-        return {"found": {node: self.on(node)[function](*arg, **kwarg or {}) for node in nodes}, "failed": {}}
+        return Answers({node: self.on(node)[function](*arg, **kwarg or {}) for node in nodes}, {})
 
     def apply(self, node: str, test: bool = False) -> dict[str, Any]:
-        return dict(
-            load("_states/ipmitool_keys.py", salt=self.on(node), opts={"test": test}).recognised("keys")
-        )
+        self.on(node)
+        return dict(load("_states/ipmitool_keys.py", host=self.host, opts={"test": test}).recognised("keys"))
 
     def share(self) -> dict[str, Any]:
-        return dict(load("_states/ipmitool_keys.py", salt=self.master).keys_shared("keys", NODES))
+        states = load("_states/ipmitool_keys.py")
+        states.master_of = lambda _dunders: self.master
+        return dict(states.keys_shared("keys", NODES))
 
     def deploy(self) -> list[dict[str, Any]]:
         """Run the steps of ``hadb.orch`` that concern keys, and return what they have changed."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from hadb_core.effects import cluster
-from hadb_core.errors import CommandFailed
 from hadb_core.host import Host
 from hadb_core.pacemaker import cib_agents
 from hadb_core.pacemaker.cib_agents import AgentMetadata, Property
@@ -62,6 +61,5 @@ def _list_agents(host: Host, standard: str, answers: Collection[int] = (0,)) -> 
 
 def _run_installed(host: Host, *argv: str, answers: Collection[int] = (0,)) -> Result:
     """Run a tool of Pacemaker. These questions come on blank nodes too, so the error says that it is missing."""
-    if not host.find(argv[0]):
-        raise CommandFailed(argv, 127, err=f"{argv[0]} is not installed")
+    host.require(*argv)
     return host.run(*argv, answers=answers)

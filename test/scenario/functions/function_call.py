@@ -88,7 +88,6 @@ class Known:
         self.vg, self.lv = lab.storage["vg"], lab.storage["lv"]
         self.wwid = lab.storage["luns"][0]["wwid"]
         self.vip = lab.addresses[0]
-        self.cable = lab.pillar["heartbeat"]["interfaces"][1]
         self.nodes = sorted(lab.nodes)
 
     def node(self, part: str) -> str:
@@ -119,7 +118,7 @@ class Known:
         """What shell scripts of the table know."""
         return {
             "ACTIVE": self.active, "PASSIVE": self.passive, "WWID": self.wwid, "SPARE": SPARE, "VG": VG, "LV": LV,
-            "MNT": MOUNT, "SCRATCH": SCRATCH, "CABLE": self.cable, "BMC": self.bmc(ACTIVE),
+            "MNT": MOUNT, "SCRATCH": SCRATCH, "BMC": self.bmc(ACTIVE),
             "PART": f"/dev/mapper/{SPARE}-part1", "LUN": f"/dev/mapper/{SPARE}",
         }  # fmt: skip
 

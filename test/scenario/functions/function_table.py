@@ -13,7 +13,7 @@ from scenario.functions.function_call import Call
 # In this order: later ones may be made from the answers of earlier ones, above all that of `hadb.document`.
 CALLS: tuple[Call, ...] = (
     *functions_node.NODE, *functions_cluster.COROSYNC, *functions_storage.READ, *functions_database.CONTENT,
-    *functions_database.BACKUP, *functions_database.INSTANCE, *functions_database.NODE, *functions_node.BMC, *functions_cluster.HEARTBEAT,
+    *functions_database.BACKUP, *functions_database.INSTANCE, *functions_database.NODE, *functions_node.BMC,
     *functions_cluster.PACEMAKER, *functions_storage.WRITE, *functions_node.RUNNER, *functions_cluster.FENCE,
 )  # fmt: skip
 

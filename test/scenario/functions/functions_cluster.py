@@ -1,15 +1,12 @@
-"""Real calls of every function of ``corosync``, ``heartbeat`` and ``pacemaker``."""
+"""Real calls of every function of ``corosync`` and ``pacemaker``."""
 
 from __future__ import annotations
 
 import re
 
-from scenario.functions.function_call import ACTIVE, PASSIVE, SCRATCH, Call, State
+from scenario.functions.function_call import ACTIVE, PASSIVE, Call, State
 
-_KEY = "hadb:corosync:authkey"
 _KEY_FILE = "/etc/corosync/authkey"
-# Beside the cables of the cluster: a bond over nothing.
-_BOND = "modprobe bonding max_bonds=0; ip link add hadbbond type bond mode active-backup; ip link add hadbdummy type dummy"
 
 
 def _slower(text: str) -> str:
@@ -25,16 +22,12 @@ COROSYNC = (
     Call("corosync.configuration", PASSIVE, {}, lambda a, k: k.lab.pillar["cluster_name"] in a),
     Call("corosync.validate", PASSIVE, {}, lambda a, k: a == []),
     Call("corosync.parse", PASSIVE, {}, lambda a, k: "totem" in [line.get("section") for line in a]),
-    Call("corosync.installed", PASSIVE, {}, lambda a, k: a is True),
     Call("corosync.running", PASSIVE, {}, lambda a, k: a is True),
     Call("corosync.pending", PASSIVE, {}, lambda a, k: a["running"] and a["impact"] == "none" and a["changes"] == {}),
     Call("corosync.membership", PASSIVE, {}, lambda a, k: a["members"] == k.nodes and a["quorate"] and a["two_node"]),
     Call("corosync.status", PASSIVE, {}, lambda a, k: a["votes"]["total"] == 2 and len(a["links"]) == 2
          and all(link["peers"][k.active]["connected"] for link in a["links"])),
-    Call("corosync.unfit", PASSIVE, lambda k: {"document": k.answers["hadb.document"]}, lambda a, k: a == []),
-    Call("corosync.authkey", PASSIVE, {}, lambda a, k: a["mode"] == 0o400 and a["root"] is True),
-    Call("corosync.authkey_fingerprint", PASSIVE, {}, lambda a, k: a == k.answers["corosync.authkey"]["fingerprint"]),
-    Call("corosync.saved", PASSIVE, {}, lambda a, k: a["authkey"] == k.answers["corosync.authkey_fingerprint"] and len(a["corosync.conf"]) == 64),
+    Call("corosync.authkey_fingerprint", PASSIVE, {}, lambda a, k: len(a) == 64),
     Call("corosync.minion_public_key", PASSIVE, {}, lambda a, k: a.startswith("-----BEGIN PUBLIC KEY-----")),
     Call("corosync.render", PASSIVE, lambda k: {"items": k.answers["corosync.parse"]},
          lambda a, k: a == k.answers["corosync.configuration"]),
@@ -43,9 +36,6 @@ COROSYNC = (
     Call("corosync.check", PASSIVE, lambda k: {"text": k.answers["corosync.configuration"] + "totem {\n\ttokem: 1\n}\n"},
          lambda a, k: False, raises="tokem"),
     Call("corosync.check", PASSIVE, lambda k: {"text": k.answers["corosync.configuration"]}, lambda a, k: a is None),
-    Call("corosync.write_configuration", PASSIVE,
-         lambda k: {"text": k.answers["corosync.configuration"], "path": f"{SCRATCH}/corosync.conf"},
-         lambda a, k: a is None, shows="cmp $SCRATCH/corosync.conf /etc/corosync/corosync.conf"),
     # Nothing is pending, so it changes nothing; both nodes read their files again.
     Call("corosync.reload", PASSIVE, {}, lambda a, k: a is None, shows="corosync-quorumtool -s >/dev/null"),
     # The running Corosync does not look at the file again.
@@ -60,35 +50,6 @@ COROSYNC = (
          lambda a, k: a == k.answers["corosync.authkey_fingerprint"],
          before=f"mv {_KEY_FILE} {_KEY_FILE}.kept", shows=f"cmp {_KEY_FILE} {_KEY_FILE}.kept",
          undo=f"mv -f {_KEY_FILE}.kept {_KEY_FILE}"),
-    Call("corosync.authkey_secure", PASSIVE, {}, lambda a, k: a is None,
-         before=f"chmod 0644 {_KEY_FILE}", shows=f"[ $(stat -c %a-%U {_KEY_FILE}) = 400-root ]"),
-    Call("corosync.authkey_pillar_fingerprint", PASSIVE, {"pillar_key": _KEY},
-         lambda a, k: a == k.answers["corosync.authkey_fingerprint"], pillar=lambda k: {_KEY: k.corosync_key()}),
-    Call("corosync.authkey_from_pillar", PASSIVE, {"pillar_key": _KEY},
-         lambda a, k: a == k.answers["corosync.authkey_fingerprint"], pillar=lambda k: {_KEY: k.corosync_key()},
-         before=f"mv {_KEY_FILE} {_KEY_FILE}.kept", shows=f"cmp {_KEY_FILE} {_KEY_FILE}.kept",
-         undo=f"mv -f {_KEY_FILE}.kept {_KEY_FILE}"),
-)  # fmt: skip
-
-HEARTBEAT = (
-    Call("heartbeat.check", PASSIVE, lambda k: {"document": k.answers["hadb.document"]}, lambda a, k: a == []),
-    Call("heartbeat.facts", PASSIVE, {}, lambda a, k: a["corosync_running"] and k.cable in a["links"]
-         and k.cable not in a["default_routes"]),
-    Call("heartbeat.write_file", PASSIVE, {"path": f"{SCRATCH}/drop-in/hadb", "text": "# nothing\n"},
-         lambda a, k: a is None, shows="grep -qx '# nothing' $SCRATCH/drop-in/hadb"),
-    # The other cable carries the cluster meanwhile.
-    Call("heartbeat.down", PASSIVE, lambda k: {"interface": k.cable}, lambda a, k: a is None,
-         shows='[ -z "$(ip -4 -o address show dev $CABLE)" ]'),
-    Call("heartbeat.up", PASSIVE, lambda k: {"interface": k.cable}, lambda a, k: a is None,
-         shows='ip -4 -o address show dev $CABLE | grep -q 172.16. && wait_for "! corosync-cfgtool -s | grep -q disconnected"'),
-    Call("heartbeat.link_up", PASSIVE, lambda k: {"interface": k.cable}, lambda a, k: a is None,
-         before="ip link set dev $CABLE down",
-         shows='ip link show dev $CABLE | grep -q "[<,]UP[,>]" && wait_for "! corosync-cfgtool -s | grep -q disconnected"'),
-    Call("heartbeat.enslave", PASSIVE, {"bond": "hadbbond", "interface": "hadbdummy"}, lambda a, k: a is None,
-         before=_BOND, shows="ip -o link show dev hadbdummy | grep -q 'master hadbbond'"),
-    Call("heartbeat.bond_options", PASSIVE, {"bond": "hadbbond", "options": {"miimon": 250}}, lambda a, k: a is None,
-         shows="ip -d link show dev hadbbond | grep -q 'miimon 250'",
-         undo="ip link del hadbdummy; ip link del hadbbond"),
 )  # fmt: skip
 
 PACEMAKER = (

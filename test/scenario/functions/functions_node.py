@@ -5,10 +5,9 @@ from __future__ import annotations
 import json
 
 from hadb_core import VERSION
-from scenario.functions.function_call import ACTIVE, MASTER, PASSIVE, SCRATCH, Call, Known, Runner
+from scenario.functions.function_call import ACTIVE, MASTER, PASSIVE, Call, Known, Runner
 from scenario.lab import is_lone_level
 
-_BMC = f"{SCRATCH}/bmc"
 _TOPICS = [
     "system",
     "luns",
@@ -92,7 +91,6 @@ BMC = (
     Call("ipmitool.identity", PASSIVE, _address, lambda a, k: a["guid"] == k.guid(ACTIVE) and a["is_own"] != "same"),
     Call("ipmitool.login", PASSIVE, lambda k: {**_address(k), "password": "file"}, lambda a, k: a["power"] == "on" and a["cause"] == ""),
     Call("ipmitool.access", PASSIVE, _address, lambda a, k: a == {"power": "on", "faults": []}),
-    Call("ipmitool.unfit", PASSIVE, lambda k: {"document": k.answers["hadb.document"]}, lambda a, k: a == []),
     # The lab's nodes have no BMC inside.
     Call("ipmitool.local_address", PASSIVE, {}, lambda a, k: a is None, shows="[ ! -e /dev/ipmi0 ]"),
     Call("ipmitool.users", PASSIVE, _address, lambda a, k: [user["name"] for user in a if user["messaging"]] == ["hadb"]),
@@ -106,13 +104,6 @@ BMC = (
          pillar=_passwords(_OTHER, "lab-only-bmc"), shows=f"grep -qx lab-only-bmc /etc/hadb/bmc/$BMC && {_lets_in('lab-only-bmc')}"),
     Call("ipmitool.passwords", PASSIVE, lambda k: {"wanted": k.wanted()},
          lambda a, k: set(a) == {".", *k.wanted()} and set(a.values()) == {"the pillar's password"}),
-    Call("ipmitool.make_directory", PASSIVE, {"directory": _BMC}, lambda a, k: a is None,
-         shows="[ $(stat -c %a-%U $SCRATCH/bmc) = 700-root ]"),
-    Call("ipmitool.write_password", PASSIVE,
-         lambda k: {"address": k.bmc(ACTIVE), "pillar_key": k.wanted(ACTIVE)[k.bmc(ACTIVE)], "directory": _BMC},
-         lambda a, k: a is None, shows="[ $(stat -c %a $SCRATCH/bmc/$BMC) = 600 ] && cmp $SCRATCH/bmc/$BMC /etc/hadb/bmc/$BMC"),
-    Call("ipmitool.remove_password", PASSIVE, lambda k: {**_address(k), "directory": _BMC}, lambda a, k: a is None,
-         shows='[ -z "$(ls -A $SCRATCH/bmc)" ]'),
 )  # fmt: skip
 
 RUNNER = (

@@ -9,21 +9,23 @@ import os
 import stat
 from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
+from types import ModuleType
 from typing import Any
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from inline_snapshot import snapshot
-from joined_module import corosync
 
 from hadb_core.corosync import corosync_authkey, sealing
 from hadb_core.corosync import corosync_authkey as authkey
 from hadb_core.corosync.corosync_authkey import check_size, plan_agreement, plan_node, short
 from hadb_core.errors import Refused
+from hadb_core.host import Host
+from hadb_core.ops import corosync_key, corosync_program
 from hadb_core.plan import Plan, Step
 from refusal import refused
+from support import load
 
 SECRET = bytes(range(256))
 A, B = "a" * 64, "b" * 64
@@ -162,16 +164,19 @@ def test_a_key_that_corosync_would_not_take_is_refused(size: int) -> None:
 
 
 @pytest.fixture
-def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, minions: dict[str, bytes]) -> SimpleNamespace:
+def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, minions: dict[str, bytes]) -> Host:
     (tmp_path / "minion.pem").write_bytes(minions["one"])
     pillar = {"hadb": {"corosync": {"authkey": base64.encodebytes(SECRET).decode(), "broken": "%%%"}}}
     monkeypatch.setattr(corosync_authkey, "PATH", str(tmp_path / "corosync/authkey"))
-    # The only command here is the question whether Corosync runs.
-    none_runs = {"retcode": 1, "stdout": "", "stderr": ""}
-    return corosync(lambda *_, **__: none_runs, opts={"pki_dir": str(tmp_path)}, pillar=pillar)
+    return Host(find=lambda _: None, pki_dir=str(tmp_path), pillar=pillar)
 
 
-def test_a_made_key_is_long_and_for_root_only(node: SimpleNamespace) -> None:
+@pytest.fixture
+def node(host: Host) -> ModuleType:
+    return load("_modules/corosync.py", host=host)
+
+
+def test_a_made_key_is_long_and_for_root_only(node: ModuleType) -> None:
     fingerprint = node.authkey_generate()
     file = Path(corosync_authkey.PATH)
     assert len(file.read_bytes()) == 256
@@ -180,19 +185,19 @@ def test_a_made_key_is_long_and_for_root_only(node: SimpleNamespace) -> None:
     assert [path.name for path in file.parent.iterdir()] == ["authkey"], "a temporary file was left behind"
 
 
-def test_a_second_key_is_not_made(node: SimpleNamespace) -> None:
+def test_a_second_key_is_not_made(node: ModuleType) -> None:
     node.authkey_generate()
     with pytest.raises(Refused):
         node.authkey_generate()
 
 
-def test_no_key_has_no_fingerprint_and_cannot_be_exported(node: SimpleNamespace) -> None:
+def test_no_key_has_no_fingerprint_and_cannot_be_exported(node: ModuleType) -> None:
     assert node.authkey_fingerprint() is None
     with pytest.raises(Refused):
         node.authkey_export(node.minion_public_key())
 
 
-def test_an_exported_key_is_imported(node: SimpleNamespace) -> None:
+def test_an_exported_key_is_imported(node: ModuleType) -> None:
     fingerprint = node.authkey_generate()
     sealed = node.authkey_export(node.minion_public_key())
     Path(corosync_authkey.PATH).unlink()
@@ -200,7 +205,7 @@ def test_an_exported_key_is_imported(node: SimpleNamespace) -> None:
     assert node.authkey_import(sealed) == fingerprint
 
 
-def test_an_import_never_replaces_another_key(node: SimpleNamespace, tmp_path: Path) -> None:
+def test_an_import_never_replaces_another_key(node: ModuleType, tmp_path: Path) -> None:
     fingerprint = node.authkey_generate()
     with refused(
         Refused,
@@ -211,7 +216,7 @@ def test_an_import_never_replaces_another_key(node: SimpleNamespace, tmp_path: P
         node.authkey_import(sealing.seal(SECRET, node.minion_public_key()))
 
 
-def test_a_new_key_replaces_the_old_one_only_with_leave(node: SimpleNamespace) -> None:
+def test_a_new_key_replaces_the_old_one_only_with_leave(node: ModuleType) -> None:
     old = node.authkey_generate()
     sealed = node.authkey_new({"db1": node.minion_public_key()})["db1"]
     with pytest.raises(Refused):
@@ -220,44 +225,49 @@ def test_a_new_key_replaces_the_old_one_only_with_leave(node: SimpleNamespace) -
     assert node.authkey_import(sealed, replace=True) == node.authkey_fingerprint() != old
 
 
-def test_the_pillars_key_is_written_and_its_base64_may_have_line_breaks(node: SimpleNamespace) -> None:
-    assert node.authkey_from_pillar("hadb:corosync:authkey") == hashlib.sha256(SECRET).hexdigest()
+def test_the_pillars_key_is_written_and_its_base64_may_have_line_breaks(host: Host) -> None:
+    assert (
+        corosync_key.authkey_from_pillar(host, "hadb:corosync:authkey") == hashlib.sha256(SECRET).hexdigest()
+    )
     assert Path(corosync_authkey.PATH).read_bytes() == SECRET
 
 
 @pytest.mark.parametrize("key", ["hadb:corosync:broken", "hadb:corosync:nothing"])
-def test_a_pillar_without_a_usable_key_is_refused(node: SimpleNamespace, key: str) -> None:
+def test_a_pillar_without_a_usable_key_is_refused(host: Host, key: str) -> None:
     with pytest.raises(Refused) as refusal:
-        node.authkey_from_pillar(key)
+        corosync_key.authkey_from_pillar(host, key)
     assert "%%%" not in str(refusal.value)
 
 
 def test_a_corosync_that_runs_with_another_key_keeps_it(
-    node: SimpleNamespace, monkeypatch: pytest.MonkeyPatch
+    node: ModuleType, host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = node.authkey_generate()
-    monkeypatch.setitem(node.salt, "corosync.running", lambda: True)
+    monkeypatch.setattr(corosync_program, "running", lambda _: True)
     with pytest.raises(Refused):
-        node.authkey_from_pillar("hadb:corosync:authkey")
+        corosync_key.authkey_from_pillar(host, "hadb:corosync:authkey")
     assert node.authkey_fingerprint() == before
 
 
 def test_a_key_that_others_can_read_is_seen_and_secured(
-    node: SimpleNamespace, monkeypatch: pytest.MonkeyPatch
+    node: ModuleType, host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node.authkey_generate()
     file = Path(corosync_authkey.PATH)
     file.chmod(0o644)
     owners: list[tuple[int, int]] = []
-    monkeypatch.setattr(node.corosync.os, "chown", lambda path, user, group: owners.append((user, group)))
-    assert node.authkey()["mode"] == 0o644
-    node.authkey_secure()
-    assert (node.authkey()["mode"], owners) == (0o400, [(0, 0)])
+    monkeypatch.setattr(os, "chown", lambda path, user, group: owners.append((user, group)))
+    assert corosync_key.authkey()["mode"] == 0o644
+    corosync_key.authkey_secure(host)
+    assert (corosync_key.authkey()["mode"], owners) == (0o400, [(0, 0)])
 
 
-def test_the_pillars_key_is_known_by_its_fingerprint_only(node: SimpleNamespace) -> None:
-    assert node.authkey_pillar_fingerprint("hadb:corosync:authkey") == hashlib.sha256(SECRET).hexdigest()
-    assert node.authkey_pillar_fingerprint("hadb:corosync:nothing") is None
+def test_the_pillars_key_is_known_by_its_fingerprint_only(host: Host) -> None:
+    assert (
+        corosync_key.authkey_pillar_fingerprint(host, "hadb:corosync:authkey")
+        == hashlib.sha256(SECRET).hexdigest()
+    )
+    assert corosync_key.authkey_pillar_fingerprint(host, "hadb:corosync:nothing") is None
 
 
 ONE, OTHER = "1" * 64, "2" * 64

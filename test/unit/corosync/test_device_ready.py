@@ -7,6 +7,9 @@ from typing import Any
 
 import salt.modules.state
 
+from hadb_core.orch.remote import Answers
+from hadb_minion import Minion
+from hadb_remote import Master, Synced
 from support import load
 
 NODES = {"db1": "db1", "db2": "db2"}
@@ -18,11 +21,8 @@ class Site:
         self.package_makes, self.ca, self.environment = package_makes, "", ""
         self.trusted = dict.fromkeys(NODES, "")
 
-    def ask(self, function: str, arg: list[Any], kwarg: Any, nodes: dict[str, str]) -> dict[str, Any]:
-        return {
-            "found": {node: self.answer(node, function, arg, kwarg or {}) for node in nodes},
-            "failed": {},
-        }
+    def send(self, function: str, arg: list[Any], kwarg: Any, nodes: dict[str, str]) -> Answers[Any]:
+        return Answers({node: self.answer(node, function, arg, kwarg or {}) for node in nodes}, {})
 
     def answer(self, node: str, function: str, arg: list[Any], kwarg: dict[str, Any]) -> Any:
         if function == "state.sls":
@@ -36,12 +36,11 @@ class Site:
         return self.ca
 
     def ready(self, test: bool = False) -> dict[str, Any]:
-        functions = {
-            "hadb_master.ask": self.ask,
-            "hadb_master.prepare": lambda _: {"findings": []},
-            "hadb.this_run": lambda: {"saltenv": "prod"},
-        }
-        module = load("_states/corosync.py", salt=functions, opts={"test": test})
+        module = load("_states/corosync.py", opts={"test": test})
+        master = Master(Minion(vars(module)))
+        master.send, master.prepare = self.send, lambda _nodes: Synced()
+        master.run_options = lambda: {"saltenv": "prod"}
+        module.master_of = lambda _dunders: master
         return module.device_ready("ready", NODES, "nova-db", DEVICE)
 
 

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import os
 import stat
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from types import SimpleNamespace
+from types import ModuleType
 from typing import Any
 
 import pytest
 from inline_snapshot import snapshot
-from joined_module import corosync
 
 from hadb_core.corosync import corosync_conf
 from hadb_core.errors import CommandFailed, Invalid, Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import corosync_config, corosync_program
 from refusal import refused
+from support import load
 
 FIXTURES = Path(__file__).parent / "fixtures"
 RUNNING = ["pgrep", "-x", "corosync"]
@@ -29,6 +32,8 @@ class Tools:
     def __init__(self) -> None:
         self.expected: list[tuple[list[str], dict[str, Any]]] = []
         self.judged: list[str] = []
+        self.are_installed = True
+        self.host = Host(run_all=self.run_all, find=lambda name: name if self.are_installed else None)
 
     def expect(self, argv: list[str], out: str = "", code: int = 0, err: str = "") -> Tools:
         self.expected.append((argv, {"retcode": code, "stdout": out, "stderr": err}))
@@ -56,12 +61,12 @@ def tools() -> Iterator[Tools]:
 
 
 @pytest.fixture
-def module(tools: Tools, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+def module(tools: Tools, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     """The module on a node that has Corosync and a file that ``file`` writes."""
-    loaded = corosync(tools.run_all)
+    loaded = load("_modules/corosync.py", host=tools.host)
     path = tmp_path / "corosync.conf"
     loaded.file = path
-    monkeypatch.setattr(loaded.corosync.configuration, "__defaults__", (str(path),))
+    monkeypatch.setattr(corosync_config.configuration, "__defaults__", (str(path),))
     return loaded
 
 
@@ -80,24 +85,20 @@ def expect_version(tools: Tools, version: str) -> None:
     tools.expect(["/proc/731/exe", "-v"], out=f"Corosync Cluster Engine, version '{version}'\nCopyright (c)")
 
 
-def test_a_blank_node_runs_nothing_and_has_nothing_pending(module: SimpleNamespace) -> None:
-    module.corosync_daemon.salt.utils.path.which = lambda name: None
+def test_a_blank_node_runs_nothing_and_has_nothing_pending(module: ModuleType, tools: Tools) -> None:
+    tools.are_installed = False
     assert module.pending() == {"running": False, "file": None, "impact": "none", "changes": {}}
     assert module.membership() == module.status() == {"running": False}
     assert module.validate("totem {\n version: 2\n}\n") == []
 
 
-def test_a_running_corosync_without_a_file_is_not_taken_for_settled(
-    module: SimpleNamespace, tools: Tools
-) -> None:
+def test_a_running_corosync_without_a_file_is_not_taken_for_settled(module: ModuleType, tools: Tools) -> None:
     tools.expect(RUNNING)
     with pytest.raises(Unreadable, match="corosync.conf"):
         module.pending()
 
 
-def test_the_status_asks_once_and_names_the_version(
-    module: SimpleNamespace, tools: Tools, version: str
-) -> None:
+def test_the_status_asks_once_and_names_the_version(module: ModuleType, tools: Tools, version: str) -> None:
     tools.expect(RUNNING)
     expect_maps(tools, version)
     tools.expect(QUORUM, out=told(version, "healthy.quorum"))
@@ -108,7 +109,7 @@ def test_the_status_asks_once_and_names_the_version(
 
 @pytest.mark.parametrize(("code", "quorate"), [(0, True), (2, False)])
 def test_the_membership_takes_quorum_from_the_exit_code(
-    module: SimpleNamespace, tools: Tools, version: str, code: int, quorate: bool
+    module: ModuleType, tools: Tools, version: str, code: int, quorate: bool
 ) -> None:
     tools.expect(RUNNING).expect(QUORUM, code=code)
     expect_maps(tools, version)
@@ -116,7 +117,7 @@ def test_the_membership_takes_quorum_from_the_exit_code(
 
 
 def test_a_corosync_that_does_not_answer_is_an_error_and_not_stopped(
-    module: SimpleNamespace, tools: Tools
+    module: ModuleType, tools: Tools
 ) -> None:
     tools.expect(RUNNING).expect(QUORUM, code=1, err="Cannot initialize QUORUM service")
     with pytest.raises(CommandFailed, match="Cannot initialize") as error:
@@ -124,7 +125,7 @@ def test_a_corosync_that_does_not_answer_is_an_error_and_not_stopped(
     assert (error.value.code, error.value.argv) == (1, ("corosync-quorumtool", "-s"))
 
 
-def test_an_unreadable_answer_names_tool_version_and_line(module: SimpleNamespace, tools: Tools) -> None:
+def test_an_unreadable_answer_names_tool_version_and_line(module: ModuleType, tools: Tools) -> None:
     tools.expect(RUNNING).expect(QUORUM).expect([*CMAP, "icmap"], out="totem.token = 3000")
     expect_version(tools, "3.1.9")
     with pytest.raises(Unreadable) as error:
@@ -132,7 +133,7 @@ def test_an_unreadable_answer_names_tool_version_and_line(module: SimpleNamespac
     assert (error.value.tool, error.value.line) == ("corosync-cmapctl (Corosync 3.1.9)", "totem.token = 3000")
 
 
-def test_what_a_reload_would_change_is_pending(module: SimpleNamespace, tools: Tools, version: str) -> None:
+def test_what_a_reload_would_change_is_pending(module: ModuleType, tools: Tools, version: str) -> None:
     module.file.write_text(told(version, "pair.conf").replace("token: 3000", "token: 5000"))
     tools.expect(RUNNING).expect([*CMAP, "icmap"], out=told(version, "healthy.icmap"))
     expect_version(tools, version)
@@ -142,7 +143,7 @@ def test_what_a_reload_would_change_is_pending(module: SimpleNamespace, tools: T
     assert found["version"] == version
 
 
-def test_a_reload_checks_the_file_first(module: SimpleNamespace, tools: Tools, version: str) -> None:
+def test_a_reload_checks_the_file_first(module: ModuleType, tools: Tools, version: str) -> None:
     module.file.write_text(told(version, "pair.conf").replace("token: 3000", "token: 5000"))
     tools.expect(RUNNING).expect([*CMAP, "icmap"], out=told(version, "healthy.icmap"))
     expect_version(tools, version)
@@ -151,9 +152,7 @@ def test_a_reload_checks_the_file_first(module: SimpleNamespace, tools: Tools, v
     assert "token: 5000" in tools.judged[0]
 
 
-def test_a_reload_that_failed_is_an_error_whatever_the_exit_code(
-    module: SimpleNamespace, tools: Tools
-) -> None:
+def test_a_reload_that_failed_is_an_error_whatever_the_exit_code(module: ModuleType, tools: Tools) -> None:
     module.file.write_text(told("3.1.9", "pair.conf").replace("token: 3000", "token: 5000"))
     tools.expect(RUNNING).expect([*CMAP, "icmap"], out=told("3.1.9", "healthy.icmap"))
     expect_version(tools, "3.1.9")
@@ -164,9 +163,7 @@ def test_a_reload_that_failed_is_an_error_whatever_the_exit_code(
         module.reload()
 
 
-def test_what_only_a_restart_can_do_is_not_reloaded(
-    module: SimpleNamespace, tools: Tools, version: str
-) -> None:
+def test_what_only_a_restart_can_do_is_not_reloaded(module: ModuleType, tools: Tools, version: str) -> None:
     module.file.write_text(told(version, "pair.conf").replace("mcastport: 5405", "mcastport: 6000"))
     tools.expect(RUNNING).expect([*CMAP, "icmap"], out=told(version, "healthy.icmap"))
     expect_version(tools, version)
@@ -177,13 +174,13 @@ def test_what_only_a_restart_can_do_is_not_reloaded(
         module.reload()
 
 
-def test_a_stopped_corosync_is_not_reloaded(module: SimpleNamespace, tools: Tools) -> None:
+def test_a_stopped_corosync_is_not_reloaded(module: ModuleType, tools: Tools) -> None:
     tools.expect(RUNNING, code=1)
     with refused(Refused, "Corosync is not running on this node. What to do: run it on a node where it is"):
         module.reload()
 
 
-def test_a_file_goes_through_plain_data_and_back(module: SimpleNamespace, version: str) -> None:
+def test_a_file_goes_through_plain_data_and_back(module: ModuleType, version: str) -> None:
     module.file.write_text(told(version, "debian.conf"))
     items = module.parse()
     assert [item["section"] for item in items if "section" in item][:2] == ["totem", "logging"]
@@ -206,12 +203,12 @@ def test_a_file_goes_through_plain_data_and_back(module: SimpleNamespace, versio
         [7],
     ],
 )
-def test_data_that_a_file_cannot_hold_is_refused(module: SimpleNamespace, items: Any) -> None:
+def test_data_that_a_file_cannot_hold_is_refused(module: ModuleType, items: Any) -> None:
     with pytest.raises(Invalid):
         module.render(items)
 
 
-def test_a_difference_tells_what_it_takes(module: SimpleNamespace, version: str) -> None:
+def test_a_difference_tells_what_it_takes(module: ModuleType, version: str) -> None:
     text = told(version, "pair.conf")
     module.file.write_text(text)
     assert module.diff(text) == {"impact": "none", "changes": {}, "layout": False}
@@ -225,7 +222,7 @@ def test_a_difference_tells_what_it_takes(module: SimpleNamespace, version: str)
     }  # fmt: skip
 
 
-def test_everything_that_is_wrong_is_told_at_once(module: SimpleNamespace, tools: Tools) -> None:
+def test_everything_that_is_wrong_is_told_at_once(module: ModuleType, tools: Tools) -> None:
     tools.expect(TEST, code=8, err="parse error in config: token")
     text = "totem {\n tokn: 1\n token: soon\n token: 5\n}\nnodelist {\n node {\n  name: a\n }\n node {\n  name: a\n }\n}\n"
     found = module.validate(text)
@@ -239,25 +236,23 @@ def test_everything_that_is_wrong_is_told_at_once(module: SimpleNamespace, tools
     assert len(found) == 4
 
 
-def test_a_file_that_cannot_be_read_has_one_fault_with_its_line(module: SimpleNamespace) -> None:
+def test_a_file_that_cannot_be_read_has_one_fault_with_its_line(module: ModuleType) -> None:
     assert module.validate("totem {\n just words\n}\n") == snapshot(
         ["cannot read the output of corosync.conf: neither section, key nor comment (line: ' just words')"]
     )
 
 
 @pytest.mark.parametrize("ask", ["parse", "diff"])
-def test_a_file_that_is_not_there_is_not_an_empty_one(module: SimpleNamespace, ask: str) -> None:
+def test_a_file_that_is_not_there_is_not_an_empty_one(module: ModuleType, ask: str) -> None:
     with pytest.raises(Unreadable, match="there is no such file"):
         getattr(module, ask)(*(["totem {\n}\n"] if ask == "diff" else []))
     assert "there is no such file" in module.validate()[0]
 
 
-def test_a_file_is_judged_and_then_replaced_whole(
-    module: SimpleNamespace, tools: Tools, version: str, tmp_path: Path
-) -> None:
+def test_a_file_is_judged_and_then_replaced_whole(tools: Tools, version: str, tmp_path: Path) -> None:
     tools.expect(TEST)
     path = tmp_path / "etc/corosync.conf"
-    module.write_configuration(told(version, "pair.conf"), str(path))
+    corosync_config.write_configuration(tools.host, told(version, "pair.conf"), str(path))
     assert path.read_text() == told(version, "pair.conf")
     assert stat.S_IMODE(path.stat().st_mode) == 0o644
     assert [item.name for item in path.parent.iterdir()] == ["corosync.conf"], (
@@ -265,17 +260,17 @@ def test_a_file_is_judged_and_then_replaced_whole(
     )
 
 
-def test_a_file_that_corosync_refuses_is_not_written(
-    module: SimpleNamespace, tools: Tools, version: str, tmp_path: Path
-) -> None:
+def test_a_file_that_corosync_refuses_is_not_written(tools: Tools, version: str, tmp_path: Path) -> None:
     tools.expect(TEST, code=8, err="parse error")
     with pytest.raises(CommandFailed):
-        module.write_configuration(told(version, "pair.conf"), str(tmp_path / "new.conf"))
+        corosync_config.write_configuration(
+            tools.host, told(version, "pair.conf"), str(tmp_path / "new.conf")
+        )
     assert not (tmp_path / "new.conf").exists()
 
 
 def test_a_write_that_fails_half_way_leaves_the_old_file(
-    module: SimpleNamespace, tools: Tools, version: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tools: Tools, version: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(handle: int) -> None:
         raise OSError("no space left on device")
@@ -283,14 +278,14 @@ def test_a_write_that_fails_half_way_leaves_the_old_file(
     path = tmp_path / "etc/corosync.conf"
     path.parent.mkdir()
     path.write_text("old")
-    monkeypatch.setattr(module.corosync.os, "fsync", fail)
+    monkeypatch.setattr(os, "fsync", fail)
     tools.expect(TEST)
     with refused(OSError, "no space left on device"):
-        module.write_configuration(told(version, "pair.conf"), str(path))
+        corosync_config.write_configuration(tools.host, told(version, "pair.conf"), str(path))
     assert [(item.name, item.read_text()) for item in path.parent.iterdir()] == [("corosync.conf", "old")]
 
 
-def test_an_unknown_key_is_refused_before_corosync_is_asked(module: SimpleNamespace, version: str) -> None:
+def test_an_unknown_key_is_refused_before_corosync_is_asked(module: ModuleType, version: str) -> None:
     with refused(
         Refused,
         "corosync.conf is wrong: unknown setting 'quorum.two_nod': Corosync would ignore it; check the spelling. What to do: correct these lines",
@@ -298,20 +293,22 @@ def test_an_unknown_key_is_refused_before_corosync_is_asked(module: SimpleNamesp
         module.check(told(version, "pair.conf").replace("two_node", "two_nod"))
 
 
-def test_a_missing_tool_is_an_error_of_its_own(module: SimpleNamespace) -> None:
-    module.corosync_daemon.salt.utils.path.which = lambda name: None
+def test_a_missing_tool_is_an_error_of_its_own(tools: Tools) -> None:
+    tools.are_installed = False
     with refused(
         CommandFailed,
         "`corosync-cmapctl -m icmap` exited with code 127: corosync-cmapctl is not installed",
     ):
-        module.corosync_daemon._cmap("icmap")
+        corosync_program.run_tool(tools.host, *CMAP, "icmap")
 
 
 def test_the_file_of_a_node_without_corosync_is_judged_by_the_table_alone(
-    module: SimpleNamespace, tmp_path: Path
+    tools: Tools, tmp_path: Path
 ) -> None:
-    module.corosync_daemon.salt.utils.path.which = lambda name: None
-    module.write_configuration(
-        corosync_conf.render(corosync_conf.parse("totem {\n version: 2\n}\n")), str(tmp_path / "x")
+    tools.are_installed = False
+    corosync_config.write_configuration(
+        tools.host,
+        corosync_conf.render(corosync_conf.parse("totem {\n version: 2\n}\n")),
+        str(tmp_path / "x"),
     )
     assert (tmp_path / "x").exists()

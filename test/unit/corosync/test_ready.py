@@ -10,7 +10,8 @@ from inline_snapshot import snapshot
 from hadb_core.checks import table
 from hadb_core.corosync import corosync_ready
 from hadb_core.corosync.corosync_plan import Change, compare
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import corosync, corosync_config, corosync_key
 
 UP = {"id": 0, "addr": "172.16.1.1", "peers": {"db2": True}}
 DOWN = {"id": 1, "addr": "172.16.2.1", "peers": {"db2": False}}
@@ -65,10 +66,8 @@ def test_nothing_is_said_where_nothing_is_wrong_with_the_links(membership: dict[
     assert ask(membership) == []
 
 
-def test_what_corosync_will_start_with_has_a_fingerprint() -> None:
-    functions = {
-        "corosync.configuration": lambda: "totem {\n}\n",
-        "corosync.authkey_fingerprint": lambda: None,
-    }
-    saved = load("_modules/corosync_daemon.py", salt=functions).saved()
+def test_what_corosync_will_start_with_has_a_fingerprint(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(corosync_config, "configuration", lambda: "totem {\n}\n")
+    monkeypatch.setattr(corosync_key, "authkey", lambda: None)
+    saved = corosync.saved(Host())
     assert (len(saved["corosync.conf"]), saved["authkey"]) == (64, None)

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pytest
 
-from hadb_core.errors import CommandFailed
+from hadb_core.host import Host
+from hadb_core.ops import corosync_key
+from hadb_minion import Minion
+from hadb_remote import Master
 from support import load
 
 NODES = {"db1": ["172.16.1.1"], "db2": ["172.16.1.2"]}
@@ -30,7 +35,7 @@ class Site:
 
     def _answer(self, minion: str, fun: str, arg: list[str]) -> dict[str, Any]:
         if minion == self.broken:
-            error = "Traceback (most recent call last):\n  File\nhadb_core.errors.Refused: the disk is full. What to do: make room"
+            error = "Traceback (most recent call last):\n  File\nOSError: the disk is full"
             return {"ret": error, "retcode": 1}
         if fun != "corosync.authkey_fingerprint":
             self.called.append(f"{fun.removeprefix('corosync.')} {minion.partition('.')[0]}")
@@ -50,16 +55,18 @@ class Site:
         return {"ret": answer, "retcode": 0}
 
 
-def master(cmd: Callable[..., dict[str, Any]]) -> dict[str, Any]:
-    """Return the master's functions, which ask minions that answer like ``cmd``."""
-    module = load("_modules/hadb_master.py", opts={"__role": "master"})
-    module._patiently = cmd
-    module._accepted = lambda: set(IDS.values())
-    return {"hadb_master.ask": module.ask}
+def states(cmd: Callable[..., dict[str, Any]], *, test: bool = False, role: str = "master") -> ModuleType:
+    """Return the states on a master whose minions answer like ``cmd``."""
+    module = load("_states/corosync.py", opts={"test": test, "__role": role})
+    master = Master(Minion(vars(module)))
+    master._jobs._patiently = cmd
+    master._jobs._accepted = lambda: set(IDS.values())
+    module.master_of = lambda _dunders: master
+    return module
 
 
 def agreed(site: Site, *, test: bool = False) -> dict[str, Any]:
-    module = load("_states/corosync.py", salt=master(site.cmd), opts={"test": test})
+    module = states(site.cmd, test=test)
     return module.authkey_agreed("agreed", IDS, "db1")
 
 
@@ -114,81 +121,75 @@ def test_a_minion_that_is_down_fails_the_state_by_name() -> None:
 
 def test_a_minion_whose_function_failed_is_shown_with_its_reason_only() -> None:
     ret = agreed(site(None, None, broken=IDS["db2"]))
-    assert "db2: the disk is full. What to do: make room" in ret["comment"]
+    assert "db2: OSError: the disk is full" in ret["comment"]
     assert "Traceback" not in ret["comment"]
 
 
 def test_an_unknown_bootstrap_node_is_refused() -> None:
-    module = load("_states/corosync.py", salt=master(site(None, None).cmd))
+    module = states(site(None, None).cmd)
     assert module.authkey_agreed("agreed", IDS, "db3")["result"] is False
 
 
 def test_on_a_minion_the_masters_state_says_where_it_belongs() -> None:
-    ret = load("_states/corosync.py", salt={}).authkey_agreed("agreed", IDS, "db1")
+    ret = states(site(None, None).cmd, role="minion").authkey_agreed("agreed", IDS, "db1")
     assert ret["result"] is False
     assert "orchestrat" in ret["comment"]
 
 
 class Node:
-    """One node's file, as the execution module would have it."""
+    """One node's file, and the programs that are asked about it."""
 
-    def __init__(self, text: str | None = None, *, running: bool = False) -> None:
-        self.text, self.writes = text, 0
-        self.functions = {
-            "corosync.running": lambda: running,
-            "corosync.configuration": lambda path: self.text,
-            "corosync.write_configuration": self._write,
-        }
+    def __init__(self, folder: Path, *, running: bool = False) -> None:
+        self.file, self.writes = folder / "corosync.conf", 0
+        self.running, self.objection = running, ""
+        self.host = Host(run_all=self._run_all, find=str)
 
-    def _write(self, text: str, path: str) -> None:
-        self.text, self.writes = text, self.writes + 1
+    def _run_all(self, argv: list[str], **_how: Any) -> dict[str, Any]:
+        if argv[0] == "pgrep":
+            return {"retcode": 0 if self.running else 1}
+        # Each write begins with `corosync -t`.
+        self.writes += 1
+        return {"retcode": 8 if self.objection else 0, "stderr": self.objection}
 
 
 def configured(node: Node, *, test: bool = False, **settings: Any) -> dict[str, Any]:
-    module = load("_states/corosync.py", salt=node.functions, opts={"test": test})
-    return module.configured("/etc/corosync/corosync.conf", "nova-db", NODES, {**SETTINGS, **settings})
+    module = load("_states/corosync.py", host=node.host, opts={"test": test})
+    return module.configured(str(node.file), "nova-db", NODES, {**SETTINGS, **settings})
 
 
-def test_a_blank_node_is_predicted_and_then_done_once() -> None:
-    node = Node()
+def test_a_blank_node_is_predicted_and_then_done_once(tmp_path: Path) -> None:
+    node = Node(tmp_path)
     predicted = configured(node, test=True)
     assert (predicted["result"], node.writes) == (None, 0)
+    assert not node.file.exists()
     assert configured(node)["changes"] == predicted["changes"]
     assert (configured(node)["changes"], node.writes) == ({}, 1)
 
 
-def test_a_running_node_is_told_what_the_change_waits_for() -> None:
-    node = Node(running=True)
+def test_a_running_node_is_told_what_the_change_waits_for(tmp_path: Path) -> None:
+    node = Node(tmp_path, running=True)
     configured(node)
     assert "hadb.orch` reloads it" in configured(node, token=5000)["comment"]
 
 
-def test_a_pillar_that_cannot_be_right_fails_with_its_fault() -> None:
-    ret = configured(Node(), crypto_cipher="none")
+def test_a_pillar_that_cannot_be_right_fails_with_its_fault(tmp_path: Path) -> None:
+    ret = configured(Node(tmp_path), crypto_cipher="none")
     assert ret["result"] is False
     assert "crypto_cipher" in ret["comment"]
 
 
-def test_a_write_that_fails_is_a_failure_without_changes() -> None:
-    node = Node()
-
-    def fail(**_arguments: Any) -> None:
-        raise CommandFailed(["corosync", "-t"], 8, err="parse error in config")
-
-    node.functions["corosync.write_configuration"] = fail
+def test_a_write_that_fails_is_a_failure_without_changes(tmp_path: Path) -> None:
+    node = Node(tmp_path)
+    node.objection = "parse error in config"
     ret = configured(node)
     assert (ret["result"], ret["changes"]) == (False, {})
     assert "parse error" in ret["comment"]
 
 
 @pytest.mark.parametrize("running", [True, False])
-def test_a_key_that_is_made_by_the_orchestration_is_not_missed_here(running: bool) -> None:
-    salt = {
-        "corosync.running": lambda: running,
-        "corosync.authkey": lambda: None,
-        "corosync.authkey_pillar_fingerprint": lambda key: None,
-    }
-    ret = load("_states/corosync.py", salt=salt).authkey_present("key")
+def test_a_key_that_is_made_by_the_orchestration_is_not_missed_here(running: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(corosync_key, "authkey", lambda: None)
+    ret = load("_states/corosync.py", host=Node(tmp_path, running=running).host).authkey_present("key")
     assert (ret["result"], ret["changes"]) == (True, {})
     assert "hadb.orch makes one" in ret["comment"]
 
@@ -209,7 +210,7 @@ class Daemons:
 
 
 def loaded(daemons: Daemons, *, test: bool = False) -> dict[str, Any]:
-    return load("_states/corosync.py", salt=master(daemons.cmd), opts={"test": test}).loaded("loaded", IDS)
+    return states(daemons.cmd, test=test).loaded("loaded", IDS)
 
 
 def test_one_reload_on_one_node_is_predicted_and_done_once() -> None:

@@ -5,13 +5,12 @@ from __future__ import annotations
 import base64
 import os
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from joined_module import corosync
 
 from hadb_core.corosync import corosync_authkey, corosync_conf, corosync_wanted
+from hadb_core.host import Host
 from support import load
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
@@ -23,7 +22,7 @@ KEY = bytes(range(256))
 
 
 class Node:
-    """The real execution module over a folder that stands for /etc/corosync, with every command recorded."""
+    """The real operations over a folder that stands for /etc/corosync, with every command recorded."""
 
     def __init__(self, folder: Path, file: str | None, key: bytes | None, *, running: bool) -> None:
         self.folder, self.running, self.commands = folder, running, []
@@ -35,14 +34,14 @@ class Node:
             (folder / "authkey").write_bytes(key)
             (folder / "authkey").chmod(0o400)
         pillar = {"hadb": {"corosync": {"authkey": base64.b64encode(KEY).decode()}}}
-        self.module: SimpleNamespace = corosync(self._run_all, pillar=pillar)
+        self.host = Host(run_all=self._run_all, find=str, pillar=pillar)
 
     def _run_all(self, argv: list[str], **_: Any) -> dict[str, Any]:
         self.commands.append(argv[0:2] if argv[0] == "corosync" else argv[0:1])
         return {"retcode": 0 if argv[0] != "pgrep" or self.running else 1, "stdout": "", "stderr": ""}
 
     def states(self, *, test: bool) -> list[dict[str, Any]]:
-        states = load("_states/corosync.py", salt=self.module.salt, opts={"test": test})
+        states = load("_states/corosync.py", host=self.host, opts={"test": test})
         return [states.configured(str(self.conf), "nova-db", NODES, SETTINGS), states.authkey_present("key")]
 
     def everything(self) -> dict[str, Any]:

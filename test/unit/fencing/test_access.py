@@ -9,7 +9,8 @@ from inline_snapshot import snapshot
 
 from hadb_core.errors import CommandFailed, Invalid, Refused
 from hadb_core.fencing.ipmi_refusal import explain
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import bmc, bmc_passwords, corosync
 
 BMCS = {"db1": "10.20.0.101", "db2": "10.20.0.102"}
 DOCUMENT = {"nodes": {node: {"bmc": {"address": address}} for node, address in BMCS.items()}}
@@ -29,7 +30,7 @@ class Pair:
         self.takes, self.refusal = {"file", "password"}, "password"
         self.inside: str | None = None
 
-    def login(self, address: str, password: str = "password") -> dict[str, Any]:
+    def login(self, _host: Host, address: str, password: str = "password") -> dict[str, Any]:
         if password == "new_password" and "new_password" not in self.takes:
             raise Invalid(["hadb:nodes:db2:bmc:new_password is not set in the pillar"])
         refusal = "silent" if self.wired[address] is None else "" if password in self.takes else self.refusal
@@ -39,27 +40,20 @@ class Pair:
         reason, remedy = explain(refusal, account)
         return {"power": None, "cause": refusal, "reason": reason, "remedy": remedy}
 
-    def identity(self, address: str) -> dict[str, Any]:
+    def identity(self, _host: Host, address: str) -> dict[str, Any]:
         uuid = self.uuids[self.wired[address] or ""]
         if uuid is None:
             raise CommandFailed(["ipmitool"], 1, err="Invalid command")
         return {"guid": uuid.replace("-", ""), "is_own": "same" if uuid == self.uuids["db1"] else "different"}
 
     def ask(self, monkeypatch: pytest.MonkeyPatch, address: str = BMCS["db2"]) -> dict[str, Any]:
-        functions = {
-            "hadb.document": lambda: DOCUMENT,
-            "ipmitool.passwords": lambda wanted: dict.fromkeys(wanted, self.file),
-            "ipmitool.login": self.login,
-            "ipmitool.identity": self.identity,
-            "corosync.membership": lambda: {"running": bool(self.members), "members": self.members},
-        }
-        module = load("_modules/ipmitool.py", salt=functions)
-        monkeypatch.setattr(module, "local_address", lambda: self.inside)
-        monkeypatch.setattr(module.socket, "gethostname", lambda: "db1")
-        found: dict[str, Any] = module.access(address)
-        if address == BMCS["db2"]:
-            assert module.unfit(DOCUMENT) == found["faults"]
-        return found
+        membership = {"running": bool(self.members), "members": self.members}
+        monkeypatch.setattr(corosync, "membership", lambda _: membership)
+        monkeypatch.setattr(bmc_passwords, "passwords", lambda _, wanted: dict.fromkeys(wanted, self.file))
+        monkeypatch.setattr(bmc, "login", self.login)
+        monkeypatch.setattr(bmc, "identity", self.identity)
+        monkeypatch.setattr(bmc, "local_address", lambda _: self.inside)
+        return bmc.access(Host(document=lambda: DOCUMENT), address)
 
 
 @pytest.fixture

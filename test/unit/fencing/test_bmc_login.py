@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 
 from hadb_core.errors import CommandFailed, Invalid, NotProven, Refused
 from hadb_core.fencing import ipmi_passwords
+from hadb_core.host import Host
+from hadb_core.ops import bmc_passwords
 from refusal import refused
 from support import load
 
@@ -85,12 +87,10 @@ class Bmc:
             **({"new_password": new} if new else {}),
         }
         settings = {"nodes": {"db1": {"bmc": account}}, "fencing": {"cipher": 17, "privlvl": "administrator"}}
-        loaded = load("_modules/ipmitool.py", pillar={"hadb": settings}, salt={
-            "cmd.run_all": self.run_all, "hadb.document": lambda: settings,
-            "ipmitool.write_password": lambda *words: self.written.append(words)})  # fmt: skip
-        monkeypatch.setattr(loaded.salt.utils.path, "which", lambda name: f"/usr/bin/{name}")
+        host = Host(run_all=self.run_all, find=str, document=lambda: settings, pillar={"hadb": settings})
+        monkeypatch.setattr(bmc_passwords, "write_password", lambda _host, *words: self.written.append(words))
         monkeypatch.setattr(ipmi_passwords, "DIRECTORY", str(tmp_path))
-        return loaded
+        return load("_modules/ipmitool.py", host=host)
 
 
 def test_a_bmc_that_says_no_to_strangers_is_believed_at_once(monkeypatch, tmp_path):

@@ -11,6 +11,8 @@ from typing import Any
 import pytest
 
 from hadb_core.errors import CommandFailed, Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import bmc as bmc_ops
 from refusal import refused
 from support import load
 
@@ -40,26 +42,21 @@ class Bmc:
         return {"retcode": code, "stdout": out, "stderr": ""}
 
 
-def module(
-    answer: Callable[[list[str], str], tuple[int, str]], monkeypatch: pytest.MonkeyPatch
-) -> tuple[ModuleType, Bmc]:
+def loaded(run_all: Callable[..., dict[str, Any]], find: Callable[[str], str | None] = str) -> ModuleType:
+    host = Host(run_all=run_all, find=find, document=lambda: DOCUMENT, pillar=PILLAR)
+    return load("_modules/ipmitool.py", host=host)
+
+
+def module(answer: Callable[[list[str], str], tuple[int, str]]) -> tuple[ModuleType, Bmc]:
     bmc = Bmc(answer)
-    loaded = load(
-        "_modules/ipmitool.py",
-        salt={"cmd.run_all": bmc.run_all, "hadb.document": lambda: DOCUMENT},
-        pillar=PILLAR,
-    )
-    monkeypatch.setattr(loaded.salt.utils.path, "which", lambda name: f"/usr/bin/{name}")
-    return loaded, bmc
+    return loaded(bmc.run_all), bmc
 
 
 def on(argv: list[str], _password: str) -> tuple[int, str]:
     return 0, "Chassis Power is on\n"
 
 
-def test_the_login_is_the_pillars_and_the_password_file_is_gone_afterwards(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_the_login_is_the_pillars_and_the_password_file_is_gone_afterwards() -> None:
     def answer(argv: list[str], password: str) -> tuple[int, str]:
         assert password == f"{PASSWORD}\n"
         assert argv[argv.index("-C") + 1] == "17"
@@ -67,27 +64,26 @@ def test_the_login_is_the_pillars_and_the_password_file_is_gone_afterwards(
         assert argv[argv.index("-U") + 1] == "hadb"
         return on(argv, password)
 
-    ipmitool, bmc = module(answer, monkeypatch)
+    ipmitool, bmc = module(answer)
     assert ipmitool.power_status("10.20.0.101") == "on"
     assert not any(file.exists() for file in bmc.files)
 
 
-def test_an_address_that_the_pillar_does_not_have_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    ipmitool, _ = module(on, monkeypatch)
+def test_an_address_that_the_pillar_does_not_have_is_refused() -> None:
+    ipmitool, _ = module(on)
     with pytest.raises(Refused, match=r"10\.20\.0\.109"):
         ipmitool.power_status("10.20.0.109")
 
 
-def test_an_unknown_power_action_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    ipmitool, bmc = module(on, monkeypatch)
+def test_an_unknown_power_action_is_refused() -> None:
+    ipmitool, bmc = module(on)
     with pytest.raises(Refused):
         ipmitool.power("10.20.0.101", "explode")
     assert not bmc.files
 
 
-def test_a_missing_program_is_an_error_and_no_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    ipmitool, _ = module(on, monkeypatch)
-    monkeypatch.setattr(ipmitool.salt.utils.path, "which", lambda name: None)
+def test_a_missing_program_is_an_error_and_no_answer() -> None:
+    ipmitool = loaded(Bmc(on).run_all, find=lambda _: None)
     with refused(
         CommandFailed,
         "`ipmitool -v chassis power status` exited with code 127: ipmitool is not installed",
@@ -105,7 +101,7 @@ READS: list[tuple[str, tuple[Any, ...], str, str]] = [
 
 @pytest.mark.parametrize(("function", "args", "words", "answer"), READS)
 def test_each_question_is_asked_in_ipmitools_words(
-    monkeypatch: pytest.MonkeyPatch, function: str, args: tuple[Any, ...], words: str, answer: str
+    function: str, args: tuple[Any, ...], words: str, answer: str
 ) -> None:
     asked = []
 
@@ -113,50 +109,38 @@ def test_each_question_is_asked_in_ipmitools_words(
         asked.append(" ".join(argv[argv.index("-R") + 2 :]))
         return 0, (FIXTURES / answer).read_text()
 
-    ipmitool, _ = module(said, monkeypatch)
+    ipmitool, _ = module(said)
     assert getattr(ipmitool, function)("10.20.0.101", *args)
     assert asked == [words]
 
 
 @pytest.mark.parametrize("own", ["01020304-0506-0708-090a-0b0c0d0e0f10\n", None])
 def test_a_bmc_is_proven_to_be_this_machines_or_not_known(
-    monkeypatch: pytest.MonkeyPatch, own: str | None
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, own: str | None
 ) -> None:
-    ipmitool, _ = module(lambda argv, pw: (0, (FIXTURES / "guid.txt").read_text()), monkeypatch)
-
-    class Dmi:
-        def __init__(self, *words: str) -> None:
-            self.path = Path(*words)
-
-        def __getattr__(self, name: str) -> Any:
-            return getattr(self.path, name)
-
-        def read_text(self, encoding: str) -> str:
-            if own is None:
-                raise FileNotFoundError
-            return own
-
-    monkeypatch.setattr(ipmitool, "Path", Dmi)
+    ipmitool, _ = module(lambda argv, pw: (0, (FIXTURES / "guid.txt").read_text()))
+    if own:
+        (tmp_path / "uuid").write_text(own)
+    monkeypatch.setattr(bmc_ops, "_OWN_UUID", tmp_path / "uuid")
     assert ipmitool.identity("10.20.0.101")["is_own"] == ("same" if own else "unknown")
 
 
-def test_power_is_switched_in_the_words_of_the_bmc(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_power_is_switched_in_the_words_of_the_bmc() -> None:
     asked = []
-    ipmitool, _ = module(lambda argv, pw: (asked.append(argv[-3:]), (0, ""))[1], monkeypatch)
+    ipmitool, _ = module(lambda argv, pw: (asked.append(argv[-3:]), (0, ""))[1])
     for action in ("on", "off", "cycle"):
         ipmitool.power("10.20.0.101", action)
     assert asked == [["chassis", "power", action] for action in ("on", "off", "cycle")]
 
 
-def test_an_answer_that_cannot_be_read_names_ipmitools_version(monkeypatch: pytest.MonkeyPatch) -> None:
-    ipmitool, bmc = module(lambda argv, pw: (0, "Chassis Power is unknown\n"), monkeypatch)
-    run_all = bmc.run_all
+def test_an_answer_that_cannot_be_read_names_ipmitools_version() -> None:
+    run_all = Bmc(lambda argv, pw: (0, "Chassis Power is unknown\n")).run_all
 
     def with_version(argv: list[str], **how: Any) -> dict[str, Any]:
         version = {"retcode": 0, "stdout": "ipmitool version 1.8.19\n", "stderr": ""}
         return version if argv == ["ipmitool", "-V"] else run_all(argv, **how)
 
-    ipmitool.__salt__["cmd.run_all"] = with_version
+    ipmitool = loaded(with_version)
     with refused(
         Unreadable,
         "cannot read the output of ipmitool chassis power status (ipmitool version 1.8.19): it says neither on nor off (line: 'Chassis Power is unknown')",
@@ -164,9 +148,7 @@ def test_an_answer_that_cannot_be_read_names_ipmitools_version(monkeypatch: pyte
         ipmitool.power_status("10.20.0.101")
 
 
-def test_a_login_tells_why_it_was_refused_and_raises_nothing(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+def test_a_login_tells_why_it_was_refused_and_raises_nothing(tmp_path: Path) -> None:
     (tmp_path / "10.20.0.101").write_text("in-the-file\n")
     refusal = (FIXTURES / "login-password.txt").read_text()
 
@@ -178,8 +160,7 @@ def test_a_login_tells_why_it_was_refused_and_raises_nothing(
             "stderr": refusal,
         }
 
-    ipmitool, _ = module(on, monkeypatch)
-    ipmitool.__salt__["cmd.run_all"] = run_all
+    ipmitool = loaded(run_all)
     assert ipmitool.login("10.20.0.101") == {"power": "on", "cause": "", "reason": "", "remedy": ""}
     found = ipmitool.login("10.20.0.101", "file", str(tmp_path))
     assert (found["power"], found["cause"], found["reason"]) == (
@@ -202,10 +183,9 @@ def test_the_machines_own_bmc_is_asked_from_inside(
         asked.append(argv)
         return {"retcode": code, "stdout": said if code == 0 else "", "stderr": ""}
 
-    access = load("_modules/ipmitool.py", salt={"cmd.run_all": run_all})
-    monkeypatch.setattr(access.shutil, "which", lambda name: name)
-    monkeypatch.setattr(access, "_DEVICE", tmp_path / "ipmi0")
-    monkeypatch.setattr(access, "_DRIVER", tmp_path / "ipmi_msghandler")
+    access = loaded(run_all)
+    monkeypatch.setattr(bmc_ops, "_DEVICE", tmp_path / "ipmi0")
+    monkeypatch.setattr(bmc_ops, "_DRIVER", tmp_path / "ipmi_msghandler")
     assert access.local_address() is None
     assert asked == []
     (tmp_path / "ipmi0").touch()
@@ -225,8 +205,7 @@ def test_the_device_of_a_bmc_that_the_kernel_knows_is_made(
             "stderr": "",
         }
 
-    access = load("_modules/ipmitool.py", salt={"cmd.run_all": run_all})
-    monkeypatch.setattr(access.shutil, "which", lambda name: name)
-    monkeypatch.setattr(access, "_DEVICE", tmp_path / "ipmi0")
-    monkeypatch.setattr(access, "_DRIVER", tmp_path)
+    access = loaded(run_all)
+    monkeypatch.setattr(bmc_ops, "_DEVICE", tmp_path / "ipmi0")
+    monkeypatch.setattr(bmc_ops, "_DRIVER", tmp_path)
     assert access.local_address() == "10.20.0.101"

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from inline_snapshot import snapshot
 
+from hadb_core.host import Host
+from hadb_core.ops import bmc_passwords
 from support import load
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
@@ -27,7 +29,9 @@ class Site:
         self.taken: str | None = OLD
         self.asked = 0
 
-    def login(self, _address: str, password: str = "password", directory: str = "") -> dict[str, Any]:
+    def login(
+        self, _host: Host, _address: str, password: str = "password", directory: str = ""
+    ) -> dict[str, Any]:
         self.asked += 1
         given = (
             Path(directory, ADDRESS).read_text().rstrip("\n") if password == "file" else self.pillar[password]
@@ -38,12 +42,8 @@ class Site:
 
     def apply(self, *, test: bool = False, bmcs: dict[str, str] | None = None) -> dict[str, Any]:
         pillar = {"hadb": {"nodes": {"db1": {"bmc": self.pillar}}}}
-        module = load("_modules/ipmitool_passwords.py", pillar=pillar)
-        names = ("passwords", "make_directory", "write_password", "remove_password")
-        functions = {f"ipmitool.{name}": getattr(module, name) for name in names}
-        state = load(
-            "_states/ipmitool.py", salt={**functions, "ipmitool.login": self.login}, opts={"test": test}
-        )
+        state = load("_states/ipmitool.py", host=Host(pillar=pillar), opts={"test": test})
+        state.bmc = self
         ret: dict[str, Any] = state.passwords_present(
             str(self.directory), {ADDRESS: KEY} if bmcs is None else bmcs
         )
@@ -144,11 +144,12 @@ def test_a_pillar_without_the_password_fails_by_its_key(site: Site) -> None:
 
 
 def test_without_its_directory_every_password_is_absent(tmp_path: Path) -> None:
-    files = load("_modules/ipmitool_passwords.py")
-    assert files.passwords({ADDRESS: KEY}, str(tmp_path / "none")) == {".": None, ADDRESS: None}
+    assert bmc_passwords.passwords(Host(), {ADDRESS: KEY}, str(tmp_path / "none")) == {
+        ".": None,
+        ADDRESS: None,
+    }
 
 
 def test_a_bmc_without_a_file_is_absent(tmp_path: Path) -> None:
-    files = load("_modules/ipmitool_passwords.py")
-    files.make_directory(str(tmp_path / "bmc"))
-    assert files.passwords({ADDRESS: KEY}, str(tmp_path / "bmc"))[ADDRESS] is None
+    bmc_passwords.make_directory(Host(), str(tmp_path / "bmc"))
+    assert bmc_passwords.passwords(Host(), {ADDRESS: KEY}, str(tmp_path / "bmc"))[ADDRESS] is None

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import copy
 import json
+from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -353,13 +355,13 @@ def test_a_real_bond_has_the_options_that_were_asked_for(fixture: str, want: tup
 
 
 def state(node: Node, *, test: bool = False) -> dict[str, Any]:
-    functions: dict[str, Any] = {
-        f"heartbeat.{verb}": getattr(node, verb)
-        for verb in ("facts", "write_file", "up", "down", "link_up", "enslave", "bond_options")
-    }
-    return load("_states/heartbeat.py", salt=functions, opts={"test": test}).configured(
-        "cables", "db1", NODES, LINKS
-    )
+    def without_host(method: Callable[..., Any]) -> Callable[..., Any]:
+        return lambda _host, **arguments: method(**arguments)
+
+    module = load("_states/heartbeat.py", opts={"test": test})
+    verbs = ("facts", "write_file", "up", "down", "link_up", "enslave", "bond_options")
+    module.heartbeat = SimpleNamespace(**{verb: without_host(getattr(node, verb)) for verb in verbs})
+    return module.configured("cables", "db1", NODES, LINKS)
 
 
 def test_the_state_predicts_exactly_what_it_does() -> None:
