@@ -167,7 +167,9 @@ def undone(changes: Iterable[db_access.Change]) -> Iterator[Finding]:
             yield fault(f"not as the pillar says: {one}", "`salt-run hadb.accounts apply=True`")
 
 
-def faults(found: Iterable[Finding], rehearsed: Iterable[Finding], settings: Mapping[str, str]) -> list[Fault]:
+def faults(
+    found: Iterable[Finding], rehearsed: Iterable[Finding], settings: Mapping[str, str]
+) -> list[Fault]:
     """Return the findings of a survey and of a rehearsal, each with whether it is only a warning.
 
     settings
