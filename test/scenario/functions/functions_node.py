@@ -1,11 +1,11 @@
-"""Real calls of every function of ``hadb``, ``hadb_write`` and ``ipmitool``, and of the runner."""
+"""Real calls of every function of ``hadb`` and ``ipmitool``, and of the runner."""
 
 from __future__ import annotations
 
 import json
 
 from hadb_core import VERSION
-from scenario.functions.function_call import ACTIVE, MASTER, PASSIVE, Call, Known, Runner
+from scenario.functions.function_call import ACTIVE, MASTER, PASSIVE, Call, Known, Runner, State
 from scenario.lab import is_lone_level
 
 _TOPICS = [
@@ -55,10 +55,9 @@ NODE = (
          lambda a, k: a["core"] == VERSION and a["stale"] == [] and a["outdated"] == ["modules/hadb.py", "modules/nowhere.py"]),
     Call("hadb.look", PASSIVE, {"topics": ["cluster"]},
          lambda a, k: a["corosync.pending"]["impact"] == "none" and a["states"] and a["hadb.facts"]["clients"]),
-    Call("hadb_unit.well", PASSIVE, {"name": "corosync", "running": True}, lambda a, k: a is True),
-    Call("hadb.lacking", PASSIVE, {}, lambda a, k: a == []),
+    State("hadb.node_reported", PASSIVE, {}, lambda a, k: a["comment"] == "This node is part of the cluster"),
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is False),
-    Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: set(a) == {*_TOPICS, "digest"}
+    Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: set(a) == {*_TOPICS, "digest", "release"}
          and not any(isinstance(found, dict) and "error" in found for found in a.values())
          and all(client["ok"] for client in a["clients"])),
     Call("hadb.surroundings", PASSIVE, {"seconds": 1}, lambda a, k: a["hostname"] == k.passive and bool(a["luns"]) and "vec1" in a["heard"] and bool(a["portals"])),
@@ -75,11 +74,8 @@ NODE = (
     # A package is unpacked and not configured, as after a power cut.
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is True,
          before="cd $SCRATCH && apt-get -q download net-tools && dpkg --unpack net-tools_*.deb"),
-    Call("hadb_write.finish_installation", PASSIVE, {}, lambda a, k: a is None,
-         shows="[ \"$(dpkg-query -W -f '${Status}' net-tools)\" = 'install ok installed' ]", undo="dpkg --purge net-tools"),
-    # What is in memory only has `delalloc` between these two flags.
-    Call("hadb_write.flush", PASSIVE, {}, lambda a, k: a is None, before="echo new >/etc/hadb/new",
-         shows="filefrag -v /etc/hadb/new | grep -q last,eof", undo="rm /etc/hadb/new"),
+    State("hadb.packages_whole", PASSIVE, {}, lambda a, k: a["result"] is True and list(a["changes"]) == ["packages"],
+          shows="[ \"$(dpkg-query -W -f '${Status}' net-tools)\" = 'install ok installed' ]", undo="dpkg --purge net-tools"),
 )  # fmt: skip
 
 BMC = (

@@ -56,7 +56,6 @@ class Node:
             grains={"os_family": "Debian", "osmajorrelease": 13},
         )
         self.functions |= {"hadb.document": self.module.document, "hadb.faults": self.module.faults}
-        self.facts = load("_modules/hadb_facts.py", salt=self.functions)
         monkeypatch.setattr(self.module.socket, "gethostname", lambda: "db1")
         monkeypatch.setattr(self.module.time, "sleep", lambda seconds: None)
         monkeypatch.setattr("hadb_core.effects.ports.connect", lambda *_, **__: "")

@@ -1,4 +1,4 @@
-"""``hadb``: the merged document, faults, versions, duty, and what a node lacks."""
+"""``hadb``: the merged document, faults and versions."""
 
 from __future__ import annotations
 
@@ -178,50 +178,3 @@ def test_a_helper_that_was_replaced_under_a_running_minion_is_named(node, monkey
     else:
         file.write_text(new)
     assert ("hadb_core.fake" in node.module.version()["stale"]) is stale
-
-
-@pytest.mark.parametrize("owned", [True, False])
-def test_the_duty_is_known_also_while_pacemaker_is_stopped(node, owned):
-    node.functions["halvm.managed_by_cluster"] = lambda vg, mount_point: owned
-    assert node.module.duty()["here"] is not owned
-
-
-def test_blank_machine_in_the_place_of_the_builder_sees_whose_the_volume_is(node):
-    node.functions["halvm.report"] = lambda: {
-        "vgs": [{"name": "root", "system_id": "db1"}, {"name": "db-vg", "system_id": "db2"}]
-    }
-    assert node.module.duty() == snapshot({"here": False, "reason": "the volume belongs to db2"})
-
-
-def test_a_blank_node_lacks_key_volume_and_pacemaker(node):
-    lacking = " ".join(node.module.lacking())
-    assert "Corosync key" in lacking and "db-vg/db-vol" in lacking and "Pacemaker does not run" in lacking
-
-
-def test_a_node_with_everything_but_the_database_says_so_and_a_complete_one_lacks_nothing(node):
-    node.functions["corosync.authkey_fingerprint"] = lambda: "f"
-    node.functions["halvm.volume"] = lambda vg, lv: {"exists": True}
-    node.functions["pacemaker.status"] = lambda: {"running": True, "resources": {}}
-    assert ["the database is not in the cluster's configuration" in one for one in node.module.lacking()] == [
-        True
-    ]
-    node.functions["pacemaker.status"] = lambda: {"running": True, "resources": {"db-server": {}}}
-    # Not asked for any more: reading the volume is the dearest part.
-    del node.functions["halvm.volume"]
-    assert node.module.lacking() == []
-
-
-@pytest.mark.parametrize(
-    ("journal", "audit", "half"), [([], "", False), (["0001"], "", True), ([], "broken: x", True)]
-)
-def test_a_half_installed_node_is_known_by_dpkg_s_journal_or_audit(
-    node, monkeypatch, tmp_path, journal, audit, half
-):
-    for name in journal:
-        (tmp_path / name).touch()
-    real = node.module.Path
-    monkeypatch.setattr(
-        node.module, "Path", lambda path: tmp_path if path == "/var/lib/dpkg/updates" else real(path)
-    )
-    node.answers["dpkg --audit"] = (1 if audit else 0, audit)
-    assert node.module.half_installed() is half

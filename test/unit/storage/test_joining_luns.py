@@ -1,14 +1,16 @@
 """The preflight refuses a LUN that could not join the volume group, from what the nodes read, before any write."""
 
 import copy
+from unittest import mock
 
 import facts
 import pytest
 from sysfs import Sysfs
 
 from documents import document
+from hadb_core.host import Host
+from hadb_core.ops import storage_facts, volume
 from hadb_core.orch import preflight
-from support import load
 
 OLD, NEW = facts.WWID, "3600"
 MEMBER = {"pv": {"vg": "db-vg"}}
@@ -28,8 +30,8 @@ def refusals(host, new=None, **keys):
     settings = copy.deepcopy(document())
     settings["storage"]["luns"].append({"wwid": NEW, **keys})
     luns = [facts.lun(paths=["vda"], **MEMBER), facts.lun(wwid=NEW, paths=["vdb"], **(new or {}))]
-    functions = {"halvm.luns": lambda: luns, "cmd.run_all": host.run_all}
-    topic = load("_modules/hadb_facts.py", salt=functions)._gather("luns", settings)
+    with mock.patch.object(volume, "luns", return_value=luns):
+        topic = storage_facts.luns(Host(run_all=host.run_all), settings["storage"])
     return [str(one) for one in preflight.check(settings, {node: {"luns": topic} for node in ("db1", "db2")})]
 
 

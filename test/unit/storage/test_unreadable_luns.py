@@ -81,11 +81,3 @@ def test_a_map_without_a_working_path_is_not_waited_for(host):
     assert "error" not in host.halvm.luns()[1]
     host.write("block/sdc/device/state", "transport-offline")
     assert host.halvm.luns()[1]["error"] == "/dev/mapper/3999 has no working path"
-
-
-def test_discovery_refuses_only_an_unreadable_lun_below_the_clusters_mount_point():
-    luns = [facts.lun(pv={"vg": "db-vg"}), facts.lun(wwid=OTHER, error="sdc is dead", mounts=["/srv"])]
-    module = load("_modules/hadb_discover.py", salt={"halvm.luns": lambda: luns})
-    assert module._volume_groups(["/dbmnt"]) == {OURS: "db-vg"}
-    with pytest.raises(Refused, match="the cluster needs LUN 3999, but sdc is dead"):
-        module._volume_groups(["/srv"])
