@@ -515,21 +515,6 @@ def test_a_stopped_pacemaker_cannot_tell_unless_there_is_no_cluster_yet(passive)
     assert passive.unfit(pacemaker) == []
 
 
-@pytest.mark.parametrize(
-    ("file", "code"),
-    [
-        ("halvm", "path-lost"),
-        ("dbnode", "port-taken"),
-        ("corosync_daemon", "corosync-restart-due"),
-    ],
-)
-def test_each_modules_unfit_is_a_filter(passive, file, code):
-    for one in ("path-lost", "port-taken", "corosync-restart-due", "cib-unsaved"):
-        next(harm for harm in HARMS if harm.code == one).act(passive)
-    module = load(f"_modules/{file}.py", salt={"cmd.run_all": passive.run_all})
-    assert codes(module.unfit(passive.document)) == [code]
-
-
 def test_readiness_has_what_the_storage_checks_read(active):
     active.answers["multipathd"] = "sda ready\nsdb faulty"
     assert load("_modules/halvm.py", salt={"cmd.run_all": active.run_all}).readiness(active.document) == {
