@@ -68,7 +68,7 @@ def faults() -> list[str]:
     return host(globals()).faults()
 
 
-def interfaces():
+def interfaces() -> dict[str, str]:
     """
     Internal. Return what this node calls each interface that the pillar names, as ``{"eth2": "ens2f0"}``.
 
@@ -81,7 +81,7 @@ def interfaces():
     return node.interfaces(host(globals()))
 
 
-def service_settings():
+def service_settings() -> dict[str, Any]:
     """
     Return the settings of hadb's services on this node, as ``state.apply hadb`` writes them to ``/etc/hadb/monitor.json``.
 
