@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -17,9 +17,11 @@ import pytest
 from chroots import AFFORDED, chroot
 from cib_chroot import run_all
 
+from hadb_core.host import Host
+from hadb_core.ops import growth, volume, volume_write
 from hadb_core.storage import lvm_config, multipath_config
 from hadb_core.storage.block_lun import Stage, stage
-from support import load, offered
+from support import load
 
 WWID = "36001405000000000000000000000001"
 LUNS = [{"wwid": WWID, "min_size": 2**26}]
@@ -39,14 +41,10 @@ class Disk:
         self._run_all = run_all(self.root)
         (directory / "lvm.conf").write_text("")
         self.configure("")
-        salt: dict[str, Callable[..., Any]] = {"cmd.run_all": self.run_all}
-        self.halvm = load("_modules/halvm.py", salt=salt)
-        self.halvm.salt.utils.path.which = lambda program: f"/sbin/{program}"
-        salt |= offered(self.halvm, "halvm")
-        self.grow = load("_modules/halvm_grow.py", salt=salt)
-        self.write = load("_modules/halvm_write.py", salt=salt)
-        salt |= offered(self.write, "halvm_write")
-        self.salt = salt
+        self.host = Host(run_all=self.run_all, find=lambda program: f"/sbin/{program}")
+        self.halvm = load("_modules/halvm.py", host=self.host)
+        self.grow = load("_modules/halvm_grow.py", host=self.host)
+        self.write = load("_modules/halvm_write.py", host=self.host)
 
     @staticmethod
     def _losetup(*argv: str) -> str:
@@ -80,7 +78,7 @@ class Disk:
         return self.halvm.luns([WWID])[0]
 
     def states(self, test: bool) -> list[dict[str, Any]]:
-        module = load("_states/halvm.py", salt=self.salt, opts={"test": test})
+        module = load("_states/halvm.py", host=self.host, opts={"test": test})
         return [module.partitioned("x", "db-vg", LUNS, multipath=False),
                 module.pv_present("x", "db-vg", LUNS, multipath=False),
                 module.vg_present("db-vg", LUNS, multipath=False)]  # fmt: skip
@@ -175,18 +173,18 @@ def test_a_physical_volume_takes_the_room_that_its_partition_was_given(disk: Dis
     disk._losetup("--set-capacity", disk.device)
     # What docs/howto/grow.md tells the operator to do; a partition in use is nothing that hadb rewrites.
     disk.tool("parted", "--script", "--fix", disk.device, "resizepart", "1", "100%")
-    disk.write.reread_partitions(WWID)
+    volume_write.reread_partitions(disk.host, WWID)
     disk.grow.pvresize(WWID, "db-vg")
     after = disk.halvm.report()["vgs"][0]
     assert after["size"] - before["size"] == SIZE
     assert after["free"] - before["free"] == SIZE
 
 
-def test_a_filesystem_is_measured_and_grown(disk: Disk) -> None:
+def test_a_filesystem_is_measured_and_grown(disk: Disk, monkeypatch: pytest.MonkeyPatch) -> None:
     # Growing a mounted one needs CAP_SYS_RESOURCE, which machines of CI do not have: the lab does that.
     disk.tool("mkfs.ext4", "-q", disk.device, "65536k")
     have = {"local": True, "active": True, "device": disk.device, "mounted_at": ["/x"], "fs": {"type": "ext4"}}
-    disk.salt["halvm.volume"] = lambda vg, lv: have
-    assert disk.grow.filesystem_size("db-vg", "db-vol", "ext4") == 2**26
+    monkeypatch.setattr(volume, "volume", lambda *_: have)
+    assert growth.filesystem_size(disk.host, "db-vg", "db-vol", "ext4") == 2**26
     disk.grow.resizefs("db-vg", "db-vol", "ext4")
-    assert disk.grow.filesystem_size("db-vg", "db-vol", "ext4") == SIZE
+    assert growth.filesystem_size(disk.host, "db-vg", "db-vol", "ext4") == SIZE

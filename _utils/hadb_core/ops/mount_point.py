@@ -20,6 +20,6 @@ def read(path: str) -> MountPoint:
     }
 
 
-def make_directory(_host: Host, path: str) -> None:
+def make_directory(host: Host, path: str) -> None:
     """Make a directory, and those above it."""
     Path(path).mkdir(parents=True, exist_ok=True)

@@ -34,11 +34,11 @@ BY_THE_RUNNER = (
 # What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py, test_sbd.py and test_sites.py.
 BY_OTHER_TESTS = (
     "dbbackup.copy", "dbbackup.offsite", "dbbackup.fetch", "dbbackup.offsite_configured",
-    "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.resize_map", "halvm_grow.retire", "hadb_unit.mod_watch",
+    "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.retire", "hadb_unit.mod_watch",
     "pacemaker.adoption_begun", "pacemaker.adopted", "hadb.adoption", "hadb.adoptable",
     "dbtls.status", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
-    "sbd.status", "sbd.lun", "sbd.relied_on", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
+    "sbd.status", "sbd.lun", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
     "ipmitool.accept_key", "ipmitool.keys_shared", "ipmitool.known_keys", "ipmitool.recognised",
     "hadb.mod_beacon",
 )  # fmt: skip

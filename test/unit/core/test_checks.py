@@ -29,6 +29,7 @@ from harms import (
 )
 
 import hadb_clusters
+import hadb_core.host
 from documents import ROOT
 from hadb_core import notices
 from hadb_core.checks import (
@@ -47,6 +48,7 @@ from hadb_core.checks.table import ACTIVE, PASSIVE, By
 from hadb_core.effects import attributes, watchdog
 from hadb_core.findings import finding
 from hadb_core.monitor import fencing, release, schedule
+from hadb_core.ops import volume
 from hadb_core.port import instance
 from support import load
 
@@ -517,7 +519,7 @@ def test_a_stopped_pacemaker_cannot_tell_unless_there_is_no_cluster_yet(passive)
 
 def test_readiness_has_what_the_storage_checks_read(active):
     active.answers["multipathd"] = "sda ready\nsdb faulty"
-    assert load("_modules/halvm.py", salt={"cmd.run_all": active.run_all}).readiness(active.document) == {
+    assert volume.readiness(hadb_core.host.Host(run_all=active.run_all), active.document) == {
         "luns": {WWID: {"paths": {"sda": "running", "sdb": "faulty"}, "multipath": WWID}},
         "volume": {"exists": True, "missing": 0, "system_id": "db1", "hidden": ""},
         "mount_point": {"foreign": "", "link": "", "entries": []},

@@ -28,11 +28,14 @@ from scenario.verdict.sample import Sample
 from scenario.verdict.status import Fencing, Member, Status
 
 from documents import changed, document
+from hadb_core import files
 from hadb_core.checks.table import returned
 from hadb_core.corosync import corosync_authkey
 from hadb_core.database import db_config
 from hadb_core.fencing import ipmi_access, ipmi_passwords, ipmi_refusal
 from hadb_core.findings import report
+from hadb_core.host import Host
+from hadb_core.ops import volume
 from hadb_core.orch import preflight, proofs
 from hadb_core.outcome import converge
 from hadb_core.pacemaker import cib_choices
@@ -177,12 +180,12 @@ def weakened() -> list[str]:
 def without_system_id() -> list[str]:
     text = lvm_config.render([facts.WWID], [])
     there = "".join(line for line in text.splitlines(keepends=True) if "system_id_source" not in line)
-    module = load("_states/hastorage.py", opts={"test": True}, salt={
-        "halvm.vgs_in_use": dict, "hastorage.text": lambda _path: there,
-        "hastorage.outdated_initramfs": lambda _path, changing: [],
-        "hastorage.lvm_site": lambda: {"lists": {}, "devices_file": True},
-    })  # fmt: skip
-    return state("hastorage.lvm_configured", module.lvm_configured("a name", "db-vg", [{"wwid": facts.WWID}]))
+    module = load("_states/hastorage.py", opts={"test": True}, host=Host(find=lambda _program: None))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(files, "read", {"/etc/lvm/lvmlocal.conf": there}.get)
+        patch.setattr(volume, "vgs_in_use", dict)
+        result = module.lvm_configured("a name", "db-vg", [{"wwid": facts.WWID}])
+    return state("hastorage.lvm_configured", result)
 
 
 def readable_key() -> list[str]:

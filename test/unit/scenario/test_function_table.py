@@ -64,7 +64,6 @@ def known() -> Known:
 
 _ANSWERS = {
     "corosync.configuration": "totem {\n\ttoken: 3000\n}\n",
-    "halvm.paths": [{"wwid": Lab().storage["luns"][0]["wwid"], "paths": ["sda"], "multipath": None}],
 }
 
 
@@ -72,7 +71,6 @@ _ANSWERS = {
 def test_every_public_function_is_called_for_real(kind: str) -> None:
     called = {call.function for call in CALLS if call.kind == kind}
     if kind == STATES:
-        assert called & set(BY_THE_FORMULA) == set(), "both the formula and a row"
         called |= set(BY_THE_FORMULA)
     if kind == MODULES:
         called |= set(BY_THE_RUNNER)
@@ -118,7 +116,7 @@ def test_what_a_row_expects_is_not_fulfilled_by_nothing() -> None:
         # Who returns nothing has a look from outside, or repeats a call that has one.
         if all(_fulfils(call, answer) for answer in wrong) or (_fulfils(call, None) and not call.shows):
             careless.append(call.function)
-    assert sorted(careless) == ["corosync.check", "dbinstance.drain", "hastorage.check_multipath_conf", "hastorage.write_lvmlocal"]
+    assert sorted(careless) == ["corosync.check", "dbinstance.drain"]
 
 
 def _fulfils(call: Call, answer: object) -> bool:

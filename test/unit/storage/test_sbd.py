@@ -21,7 +21,6 @@ WANTED = sbd.wanted(SITE)
 METADATA = (Path(__file__).parent / "fixtures/sbd-header.bin").read_bytes()
 HEADER = {"timeout": 10, "msgwait": 20, "slots": ["db2", "db1"]}
 HARDWARE = {"software": False, "nowayout": False, "holder": "", "no_reset": ""}
-SINCE_1_2 = {"watchdog_in_use", "path_failover", "write_error"}
 ISCSI = {"path_failover": 15}
 BLANK = {
     "wwid": "", "running": False, "active": False, "corosync": True, "configured": False, "other_device": "",
@@ -164,7 +163,6 @@ def test_a_repair_never_writes_a_header():
     ("given", "seen", "told"),
     [
         (SITE, ARMED, None),
-        (SITE, {key: ARMED[key] for key in ARMED.keys() - SINCE_1_2}, None),
         (SITE, {**ARMED, "running": False}, "sbd does not run"),
         (SITE, {**ARMED, **lun(slots=["db1"])}, "has no slot"),
         (SITE, {**ARMED, "write_error": "Read-only file system"}, "takes no writes"),

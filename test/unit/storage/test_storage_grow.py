@@ -8,9 +8,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from inline_snapshot import snapshot
+from storage_host import OnHost, pretend
 from storage_shapes import ONE, TWO, fixture, group, partitioned, pv_of, report, volume
 
 from hadb_core.errors import Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import growth
+from hadb_core.ops import volume as volume_ops
 from hadb_core.plan import Plan
 from hadb_core.storage.storage_grow import Sizes, parse_ext4_size, plan_grow, plan_sizes, target
 from refusal import refused
@@ -89,16 +93,15 @@ class Volume:
             "stderr": "",
         }
 
-    def module(self) -> Any:
-        return load(
-            "_modules/halvm_grow.py",
-            salt={
-                "cmd.run_all": self.run_all,
-                "halvm.luns": lambda wwids: [one for one in self.luns if one["wwid"] in wwids],
-                "halvm.report": lambda: report(self.group),
-                "halvm.volume": lambda vg, lv: self.volume,
-            },
+    def operations(self, monkeypatch: pytest.MonkeyPatch) -> OnHost:
+        pretend(
+            monkeypatch,
+            volume_ops,
+            luns=lambda wwids: [one for one in self.luns if one["wwid"] in wwids],
+            report=lambda: report(self.group),
+            volume=lambda vg, lv: self.volume,
         )
+        return OnHost(growth, Host(run_all=self.run_all))
 
 
 def extents(least: int, most: int) -> st.SearchStrategy[int]:
@@ -245,16 +248,16 @@ def test_the_size_of_a_filesystem_is_read():
         parse_ext4_size("Block size: 4096\n")
 
 
-def test_the_filesystem_of_a_volume_that_is_not_active_has_no_size_here():
+def test_the_filesystem_of_a_volume_that_is_not_active_has_no_size_here(monkeypatch):
     world = Volume()
-    assert world.module().filesystem_size("db-vg", "db-vol", "ext4") == 256 * 2**20
+    assert world.operations(monkeypatch).filesystem_size("db-vg", "db-vol", "ext4") == 256 * 2**20
     world.have = {"active": False}
-    assert world.module().filesystem_size("db-vg", "db-vol", "ext4") is None
+    assert world.operations(monkeypatch).filesystem_size("db-vg", "db-vol", "ext4") is None
 
 
-def test_the_effects_run_what_they_say():
+def test_the_effects_run_what_they_say(monkeypatch):
     world = Volume(part=200, pv=200)
-    module = world.module()
+    module = world.operations(monkeypatch)
     module.pvresize(ONE, "db-vg")
     module.lvextend("db-vg", "db-vol", "100%FREE")
     module.resizefs("db-vg", "db-vol", "ext4")
@@ -278,33 +281,31 @@ def test_the_effects_run_what_they_say():
         ("filesystem_size", ("db-vg", "db-vol", "zfs"), {}),
     ],
 )
-def test_the_effects_look_again_and_refuse(effect, args, have):
+def test_the_effects_look_again_and_refuse(monkeypatch, effect, args, have):
     world = Volume(part=200, pv=200)
     world.have = have
     with pytest.raises(Refused):
-        getattr(world.module(), effect)(*args)
+        getattr(world.operations(monkeypatch), effect)(*args)
     assert world.ran == []
 
 
-def test_the_state_predicts_exactly_and_a_second_run_does_nothing():
+def test_the_state_predicts_exactly_and_a_second_run_does_nothing(monkeypatch):
     world = Volume(part=200, disk=300)
+    world.operations(monkeypatch)
+    effects = {
+        name: getattr(world, name) for name in ("enlarge_partition", "pvresize", "lvextend", "resizefs")
+    }
+    pretend(
+        monkeypatch,
+        growth,
+        filesystem_size=lambda *_: world.fs * EXTENT,
+        sizes=lambda _: world.sizes,
+        **effects,
+    )
 
     def state(test: bool) -> dict[str, Any]:
-        return load(
-            "_states/halvm.py",
-            opts={"test": test},
-            salt={
-                "halvm.luns": lambda wwids: world.luns,
-                "halvm.report": lambda: report(world.group),
-                "halvm.volume": lambda vg, lv: world.volume,
-                "halvm_grow.filesystem_size": lambda vg, lv, fstype: world.fs * EXTENT,
-                "halvm_grow.sizes": lambda wwids: world.sizes,
-                **{
-                    f"halvm_grow.{name}": getattr(world, name)
-                    for name in ("enlarge_partition", "pvresize", "lvextend", "resizefs")
-                },
-            },
-        ).grown("db-vol", "db-vg", LUNS, "100%FREE", "ext4", "/dbmnt")
+        states = load("_states/halvm.py", opts={"test": test})
+        return states.grown("db-vol", "db-vg", LUNS, "100%FREE", "ext4", "/dbmnt")
 
     predicted = state(test=True)
     assert (predicted["result"], world.pv, world.lv) == (None, 100, 100)

@@ -5,12 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from storage_host import pretend
 from storage_shapes import GIB, ONE, TWO, group, lun, partitioned, pv_of, refusal, report
 
+from hadb_core.host import Host
+from hadb_core.ops import growth, volume
 from hadb_core.plan import Plan
 from hadb_core.storage.storage_plan import plan_vg
 from hadb_core.storage.storage_retire import plan_retire
-from support import load
 
 WANTED = [{"wwid": ONE, "retire": True}, {"wwid": TWO}]
 
@@ -60,19 +62,17 @@ def test_one_that_has_left_is_neither_missed_nor_taken_back() -> None:
 
 
 @pytest.mark.parametrize("used", [0, GIB])
-def test_the_tools_are_called_in_an_order_that_can_be_interrupted(used: int) -> None:
+def test_the_tools_are_called_in_an_order_that_can_be_interrupted(
+    monkeypatch: pytest.MonkeyPatch, used: int
+) -> None:
     ran: list[list[str]] = []
 
     def run_all(argv: list[str], **_: Any) -> dict[str, Any]:
         ran.append(argv)
         return {"retcode": 0, "stdout": f"  {used}\n" if argv[0] == "pvs" else "", "stderr": ""}
 
-    salt = {
-        "cmd.run_all": run_all,
-        "halvm.luns": lambda _: [member(ONE)],
-        "halvm.report": lambda: report(group(ONE, TWO)),
-    }
-    load("_modules/halvm_grow.py", salt=salt).retire("db-vg", [ONE])
+    pretend(monkeypatch, volume, luns=lambda _: [member(ONE)], report=lambda: report(group(ONE, TWO)))
+    growth.retire(Host(run_all=run_all), "db-vg", [ONE])
     names = [argv[0] for argv in ran]
     assert names == ["pvchange", "pvs", *(["pvmove"] if used else []), "vgreduce", "pvremove"]
     assert all(f"/dev/{ONE}" in argv and f"/dev/{TWO}" not in argv for argv in ran)

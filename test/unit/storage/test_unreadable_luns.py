@@ -8,6 +8,8 @@ from sysfs import Sysfs
 
 from documents import document
 from hadb_core.errors import Refused
+from hadb_core.host import Host
+from hadb_core.ops import volume
 from hadb_core.orch import preflight
 from hadb_core.storage.block_devices import Node
 from support import load
@@ -29,9 +31,9 @@ def host(tmp_path, monkeypatch):
         return {"retcode": int(failed), "stdout": "\n\n".join(udev) * (argv[0] == "udevadm"), "stderr": ""}
 
     monkeypatch.setattr(Node, "kernel_path", property(lambda node: f"{tmp_path}/dev/{node.name}"))
-    made.halvm = load("_modules/halvm.py", salt={"cmd.run_all": run_all})
-    monkeypatch.setattr(made.halvm, "_mounts", dict)
-    monkeypatch.setattr(made.halvm, "_swaps", set)
+    made.halvm = load("_modules/halvm.py", host=Host(run_all=run_all))
+    monkeypatch.setattr(volume, "_mounts", dict)
+    monkeypatch.setattr(volume, "_swaps", set)
     return made
 
 

@@ -6,10 +6,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from storage_host import OnHost, pretend
 from storage_shapes import ONE, TWO, lun, partitioned, pv_of, refusal
 
 from hadb_core.errors import Refused
-from support import load
+from hadb_core.host import Host
+from hadb_core.ops import growth, volume, volume_write
 
 MIB = 2**20
 
@@ -17,13 +19,20 @@ MIB = 2**20
 class Node:
     """A node with one LUN over two paths; ``multipathd`` and ``parted`` do what they are told, or nothing."""
 
-    def __init__(self, block: Path, **changed: Any) -> None:
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, block: Path, **changed: Any) -> None:
         self.lun = partitioned(inside="LVM2_member", pv=pv_of("db-vg"), size=100 * MIB) | changed
         self.obeys = True
         self.ran: list[list[str]] = []
         self.block = block
         for path in self.lun["paths"]:
             self.path(path, 100)
+        self.growth = OnHost(growth, Host(run_all=self.run_all))
+        monkeypatch.setattr("hadb_core.effects.block.BLOCK", block)
+        pretend(monkeypatch, volume, paths=self.luns, luns=self.luns)
+        pretend(monkeypatch, volume_write, reread_partitions=lambda wwid: self.ran.append(["reread", wwid]))
+
+    def luns(self, wwids: list[str]) -> list[dict[str, Any]]:
+        return [self.lun] if self.lun["wwid"] in wwids else []
 
     def path(self, name: str, mib: int, state: str = "running") -> None:
         (self.block / name / "device").mkdir(parents=True, exist_ok=True)
@@ -40,59 +49,46 @@ class Node:
             self.lun = {**self.lun, "size": 150 * MIB}
         return {"retcode": 0, "stdout": "ok\n" if self.obeys else "fail\n", "stderr": ""}
 
-    def module(self) -> Any:
-        found = load(
-            "_modules/halvm_grow.py",
-            salt={
-                "cmd.run_all": self.run_all,
-                "halvm.paths": lambda wwids: [self.lun] if self.lun["wwid"] in wwids else [],
-                "halvm.luns": lambda wwids: [self.lun] if self.lun["wwid"] in wwids else [],
-                "halvm_write.reread_partitions": lambda wwid: self.ran.append(["reread", wwid]),
-            },
-        )
-        found._BLOCK = self.block
-        return found
 
-
-def test_the_kernel_asks_the_array_through_every_path(tmp_path):
-    node = Node(tmp_path)
+def test_the_kernel_asks_the_array_through_every_path(monkeypatch, tmp_path):
+    node = Node(monkeypatch, tmp_path)
     node.path("sda", 150)
     node.path("sdd", 140)
-    assert node.module().sizes([ONE, TWO]) == {ONE: {"array": 140 * MIB, "node": 100 * MIB}}
+    assert node.growth.sizes([ONE, TWO]) == {ONE: {"array": 140 * MIB, "node": 100 * MIB}}
     assert (tmp_path / "sda/device/rescan").read_text(encoding="ascii") == "1"
 
 
-def test_a_path_that_is_lost_is_not_asked(tmp_path):
-    node = Node(tmp_path)
+def test_a_path_that_is_lost_is_not_asked(monkeypatch, tmp_path):
+    node = Node(monkeypatch, tmp_path)
     node.path("sda", 150)
     node.path("sdd", 100, state="transport-offline")
-    assert node.module().sizes([ONE])[ONE]["array"] == 150 * MIB
+    assert node.growth.sizes([ONE])[ONE]["array"] == 150 * MIB
     assert (tmp_path / "sdd/device/rescan").read_text(encoding="ascii") == ""
     node.path("sda", 150, state="offline")
-    assert node.module().sizes([ONE])[ONE]["array"] == 100 * MIB
+    assert node.growth.sizes([ONE])[ONE]["array"] == 100 * MIB
 
 
-def test_a_map_that_stays_as_it_is_is_no_success(tmp_path):
-    node = Node(tmp_path)
-    node.module().resize_map(ONE)
+def test_a_map_that_stays_as_it_is_is_no_success(monkeypatch, tmp_path):
+    node = Node(monkeypatch, tmp_path)
+    node.growth.resize_map(ONE)
     assert node.ran == [["multipathd", "resize", "map", ONE]]
     node.obeys = False
-    assert refusal(lambda: node.module().resize_map(ONE)) == (
+    assert refusal(lambda: node.growth.resize_map(ONE)) == (
         f"the map of LUN {ONE} stays at {150 * MIB} bytes: multipathd says 'fail'",
         "`journalctl -u multipathd` on this node says why; every path has to have the new size",
     )
     node.lun["multipath"] = None
     with pytest.raises(Refused, match="no multipath map"):
-        node.module().resize_map(ONE)
+        node.growth.resize_map(ONE)
 
 
-def test_only_a_single_partition_of_the_group_is_enlarged(tmp_path):
-    node = Node(tmp_path)
-    node.module().enlarge_partition(ONE, "db-vg")
+def test_only_a_single_partition_of_the_group_is_enlarged(monkeypatch, tmp_path):
+    node = Node(monkeypatch, tmp_path)
+    node.growth.enlarge_partition(ONE, "db-vg")
     device = f"/dev/mapper/{ONE}"
     assert node.ran == [["parted", "--script", "--fix", device, "resizepart", "1", "100%"], ["reread", ONE]]
     node.lun["partitions"] *= 2
     for other in (node.lun, lun()):
         node.lun = other
         with pytest.raises(Refused, match="has no partition"):
-            node.module().enlarge_partition(ONE, "db-vg")
+            node.growth.enlarge_partition(ONE, "db-vg")

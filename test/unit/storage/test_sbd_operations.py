@@ -5,13 +5,20 @@ from __future__ import annotations
 import socket
 import xml.etree.ElementTree as ET
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
+from storage_host import pretend
 
 from documents import changed, document
-from hadb_core.effects import block, sbd_lun, watchdog
+from hadb_core.effects import block, cluster, sbd_lun, watchdog
 from hadb_core.errors import Refused
+from hadb_core.host import Host
+from hadb_core.ops import sbd as sbd_ops
+from hadb_core.ops import volume
+from hadb_core.orch.remote import Answers
 from hadb_core.storage import sbd
+from hadb_remote import Master
 from support import load, offered
 
 WWID = "360014052000000000000000000000000"
@@ -33,27 +40,22 @@ class Node:
         monkeypatch.setattr(watchdog, "ROOT", folder)
         monkeypatch.setattr(block, "paths", lambda *_: {})
         self.mailbox = "clear\t"
-        salt = {
-            "cmd.run_all": self._run,
-            "hadb.document": lambda: self.site,
-            "hadb.this_run": dict,
-            "state.sls": lambda *_, **__: {},
-            "halvm.luns": lambda _: [
-                {"device": self.lun, "signatures": self.content, "holders": [], "mounts": []}
-            ],
-            "hadb_master.ask": self._ask,
-        }
-        self.module = load("_modules/sbd.py", salt=salt)
-        monkeypatch.setattr(self.module, "_CIBADMIN", folder)
-        monkeypatch.setattr(self.module.cluster, "last_cib", lambda _: (ET.fromstring(self.cib), ""))
-        salt |= offered(self.module, "sbd")
-        self.salt, self.states = salt, load("_states/sbd.py", salt=salt)
+        lun = {"device": self.lun, "signatures": self.content, "holders": [], "mounts": []}
+        pretend(monkeypatch, volume, luns=lambda _: [lun])
+        monkeypatch.setattr(sbd_ops, "_CIBADMIN", folder)
+        monkeypatch.setattr(cluster, "last_cib", lambda _: (ET.fromstring(self.cib), ""))
+        host = Host(run_all=self._run, document=lambda: self.site)
+        self.module, self.states = load("_modules/sbd.py", host=host), load("_states/sbd.py", host=host)
+        master = Master(SimpleNamespace(opts={}, document=host.document, faults=list, run_options=dict))
+        monkeypatch.setattr(master, "send", self._send)
+        monkeypatch.setattr(self.states, "master_of", lambda _: master)
 
     def agree(self) -> dict:
         return self.states.agreed("sbd", {"db1": "db1"})
 
-    def _ask(self, function, arguments, named, nodes):
-        return {"found": {"db1": self.salt[function](*arguments, **(named or {}))}, "failed": {}}
+    def _send(self, function, arguments, named, nodes):
+        functions = {**offered(self.module, "sbd"), "state.sls": lambda *_, **__: {}}
+        return Answers({"db1": functions[function](*arguments, **(named or {}))}, {})
 
     def _run(self, argv, **_):
         out, code = "", 0

@@ -5,19 +5,22 @@ from __future__ import annotations
 import errno
 import json
 import os
+from dataclasses import replace
 from pathlib import Path
 
 import facts
 import pytest
+from storage_host import OnHost
 from storage_shapes import ONE, fixture, mount_points, nodes
 
-from hadb_core import files
-from hadb_core.effects import lun_content
+from hadb_core import files, resources
+from hadb_core.effects import block, lun_content
 from hadb_core.errors import CommandFailed, HadbError, Refused, Unreadable
+from hadb_core.host import Host
+from hadb_core.ops import volume, volume_write
 from hadb_core.storage import block_lun
 from hadb_core.storage.block_devices import disks
 from refusal import refused
-from support import load
 
 
 def by_kernel(file: str, name: str) -> str:
@@ -51,12 +54,9 @@ ANSWERS = {
 }
 
 
-REAL_NODES = load("_modules/halvm.py").nodes
-
-
 @pytest.fixture
 def node(monkeypatch, tmp_path):
-    """Return the module on a node whose commands answer from fixtures; a str answers, an int fails with that code."""
+    """Return the readers on a node whose commands answer from fixtures; a str answers, an int fails with that code."""
     answers: dict[tuple[str, ...], str | int] = dict(ANSWERS)
 
     def run_all(argv, **_):
@@ -64,14 +64,13 @@ def node(monkeypatch, tmp_path):
         failed = isinstance(answer, int)
         return {"retcode": answer if failed else 0, "stdout": "" if failed else answer, "stderr": ""}
 
-    module = load("_modules/halvm.py", salt={"cmd.run_all": run_all})
-    monkeypatch.setattr(module, "nodes", lambda: nodes("nodes-multipath.json"))
-    monkeypatch.setattr(module, "_mounts", lambda: mount_points(fixture("mountinfo.txt")))
-    monkeypatch.setattr(module, "_swaps", set)
+    monkeypatch.setattr(block, "nodes", lambda: nodes("nodes-multipath.json"))
+    monkeypatch.setattr(volume, "_mounts", lambda: mount_points(fixture("mountinfo.txt")))
+    monkeypatch.setattr(volume, "_swaps", set)
     monkeypatch.setattr(lun_content, "_readable", lambda *_: None)
-    monkeypatch.setattr(module.salt.utils.path, "which", lambda program: f"/sbin/{program}")
-    module.answers = answers
-    return module
+    made = OnHost(volume, Host(run_all=run_all, find=lambda program: f"/sbin/{program}"))
+    made.answers = answers
+    return made
 
 
 def test_a_lun_is_told_with_all_that_is_on_it(node):
@@ -91,15 +90,15 @@ def test_the_paths_are_told_without_reading_from_a_lun(node):
     ]
 
 
-def test_without_lvm2_the_group_of_a_physical_volume_is_unknown(node, monkeypatch):
-    monkeypatch.setattr(node.salt.utils.path, "which", lambda program: None)
+def test_without_lvm2_the_group_of_a_physical_volume_is_unknown(node):
+    node.host = replace(node.host, find=lambda program: None)
     assert node.luns([ONE])[0]["pv"]["vg"] is None
     assert node.report() == {"installed": False, "system_id": "", "vgs": [], "orphans": []}
 
 
 def test_a_mounted_lun_is_not_flushed_and_tells_who_uses_it(node, monkeypatch):
-    monkeypatch.setattr(node, "nodes", lambda: nodes("nodes-mounted.json"))
-    monkeypatch.setattr(node, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
+    monkeypatch.setattr(block, "nodes", lambda: nodes("nodes-mounted.json"))
+    monkeypatch.setattr(volume, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
     for argv in [argv for argv in node.answers if argv[0] == "blockdev"]:
         del node.answers[argv]
     lun = node.luns([ONE])[0]
@@ -108,7 +107,7 @@ def test_a_mounted_lun_is_not_flushed_and_tells_who_uses_it(node, monkeypatch):
 
 def test_what_is_in_a_partition_counts_before_the_kernel_has_noticed_it(node, monkeypatch):
     without = {name: one for name, one in nodes("nodes-multipath.json").items() if name != "dm-1"}
-    monkeypatch.setattr(node, "nodes", lambda: without)
+    monkeypatch.setattr(block, "nodes", lambda: without)
     node.answers[
         "blkid", "--probe", "--output", "export", "--offset", "1048576", "--size", "3220160000", MAP_FILE
     ] = f"DEVNAME={MAP}\nTYPE=ext4\n"
@@ -138,7 +137,7 @@ def test_a_map_that_goes_away_while_its_lun_is_read_is_looked_at_again(node, mon
     before = nodes("nodes-multipath.json")
     node.answers["wipefs", "--json", "--no-act", MAP_FILE] = 1
     seen = [before, {name: one for name, one in before.items() if not name.startswith("dm-")}]
-    monkeypatch.setattr(node, "nodes", lambda: seen.pop(0) if len(seen) > 1 else seen[0])
+    monkeypatch.setattr(block, "nodes", lambda: seen.pop(0) if len(seen) > 1 else seen[0])
     node.answers |= {
         ("blockdev", "--flushbufs", "/dev/sda"): "",
         ("blockdev", "--flushbufs", "/dev/sda", "/dev/sda1"): "",
@@ -157,11 +156,11 @@ def test_a_disk_that_is_there_and_of_which_udev_does_not_tell_is_an_error_one_th
     node, monkeypatch, said
 ):
     node.answers |= {UDEV: said, ("udevadm", "--version"): "257\n"}
-    monkeypatch.setattr(node.Path, "exists", lambda path: path.name == "sdd")
+    monkeypatch.setattr(Path, "exists", lambda path: path.name == "sdd")
     with pytest.raises(Unreadable):
         node.luns([ONE])
     if said:
-        monkeypatch.setattr(node.Path, "exists", lambda path: False)
+        monkeypatch.setattr(Path, "exists", lambda path: False)
         assert node.paths([ONE])[0]["paths"] == ["sda"]
 
 
@@ -238,8 +237,8 @@ def test_a_volume_that_has_grown_over_another_lun_is_read_as_far_as_the_first_on
 
 
 def test_an_active_volume_is_read_by_itself(node, monkeypatch):
-    monkeypatch.setattr(node, "nodes", lambda: nodes("nodes-mounted.json"))
-    monkeypatch.setattr(node, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
+    monkeypatch.setattr(block, "nodes", lambda: nodes("nodes-mounted.json"))
+    monkeypatch.setattr(volume, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
     node.answers[
         "blkid",
         "--probe",
@@ -290,23 +289,21 @@ def test_a_volume_that_does_not_exist_is_told_so(node):
     ],
 )
 def test_the_file_of_the_cib_tells_whether_pacemaker_owns_the_volume(monkeypatch, tmp_path, cib, owned):
-    module = load("_modules/halvm.py")
     if cib:
         (tmp_path / "cib.xml").write_text(cib)
-    monkeypatch.setattr(module, "_CIB_FILE", str(tmp_path / "cib.xml"))
-    assert module.managed_by_cluster("db-vg", "/dbmnt") is owned
+    monkeypatch.setattr(resources, "CIB_FILE", str(tmp_path / "cib.xml"))
+    assert volume.managed_by_cluster("db-vg", "/dbmnt") is owned
 
 
 def test_a_cib_that_cannot_be_read_is_an_error(monkeypatch, tmp_path):
-    module = load("_modules/halvm.py")
     (tmp_path / "cib.xml").write_text("")
-    monkeypatch.setattr(module, "_CIB_FILE", str(tmp_path / "cib.xml"))
+    monkeypatch.setattr(resources, "CIB_FILE", str(tmp_path / "cib.xml"))
     with pytest.raises(HadbError):
-        module.managed_by_cluster("db-vg", "/dbmnt")
+        volume.managed_by_cluster("db-vg", "/dbmnt")
 
 
 def test_this_machine_s_block_devices_are_read_as_the_kernel_has_them():
-    found = REAL_NODES()
+    found = block.nodes()
     assert found
     for name, one in found.items():
         assert (one.name, one.dev) == (name, (Path("/sys/class/block") / name / "dev").read_text().strip())
@@ -319,8 +316,8 @@ def test_a_device_that_goes_away_while_it_is_read_is_not_there(monkeypatch, tmp_
         (tmp_path / name / "dm").mkdir(parents=True)
         for file, text in {"size": "8", "dev": "253:0", "dm/name": "a", "dm/uuid": "b"}.items():
             (tmp_path / name / file).write_text(text)
-    module, read = load("_modules/halvm.py"), files.read
-    monkeypatch.setattr(module.block, "BLOCK", tmp_path)
+    read = files.read
+    monkeypatch.setattr(block, "BLOCK", tmp_path)
 
     def answering(number: int):
         def answer(path):
@@ -328,8 +325,8 @@ def test_a_device_that_goes_away_while_it_is_read_is_not_there(monkeypatch, tmp_
                 raise OSError(number, os.strerror(number))
             return read(path)
 
-        monkeypatch.setattr(module.files, "read", answer)
-        return module.nodes()
+        monkeypatch.setattr(files, "read", answer)
+        return block.nodes()
 
     assert list(answering(errno.EINVAL)) == list(answering(errno.ENODEV)) == ["dm-1"]
     with pytest.raises(OSError, match="Input/output"):
@@ -337,30 +334,28 @@ def test_a_device_that_goes_away_while_it_is_read_is_not_there(monkeypatch, tmp_
 
 
 def test_the_mounts_and_swaps_of_this_machine_are_read():
-    module = load("_modules/halvm.py")
-    assert "/" in [point for points in module._mounts().values() for point in points]
-    assert all(":" in number for number in module._swaps())
+    assert "/" in [point for points in volume._mounts().values() for point in points]
+    assert all(":" in number for number in volume._swaps())
 
 
 def test_swap_is_known_by_its_device_number(monkeypatch):
-    module = load("_modules/halvm.py")
     monkeypatch.setattr(
-        module.files,
+        files,
         "read",
         lambda path: "Filename Type Size Used Priority\n/dev/null partition 1 0 -2\n/swap file 1 0 -3\n",
     )
-    assert module._swaps() == {"1:3"}
+    assert volume._swaps() == {"1:3"}
 
 
 def test_what_is_mounted_at_a_directory_is_told(node):
-    assert (node.occupant("/"), node.occupant("/nothing/here")) != ("", "")
-    assert node.occupant("/nothing/here") == ""
+    assert (volume.occupant("/"), volume.occupant("/nothing/here")) != ("", "")
+    assert volume.occupant("/nothing/here") == ""
 
 
 def test_the_groups_in_use_are_told(node, monkeypatch):
-    monkeypatch.setattr(node, "nodes", lambda: nodes("nodes-mounted.json"))
-    monkeypatch.setattr(node, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
-    assert node.vgs_in_use() == {"db-vg": ["db-vol"]}
+    monkeypatch.setattr(block, "nodes", lambda: nodes("nodes-mounted.json"))
+    monkeypatch.setattr(volume, "_mounts", lambda: mount_points(fixture("mountinfo-mounted.txt")))
+    assert volume.vgs_in_use() == {"db-vg": ["db-vol"]}
 
 
 def test_a_volume_of_which_lvm_does_not_say_where_it_begins_is_an_error(node):
@@ -371,22 +366,26 @@ def test_a_volume_of_which_lvm_does_not_say_where_it_begins_is_an_error(node):
         node._filesystem({"name": "db-vg", "pvs": []}, {"name": "db-vol", "size": 1, "begins": None}, None)
 
 
+def is_partition_known(lun):
+    return not volume_write._unknown_to_kernel([volume_write._Expected(lun, {1})])
+
+
 def test_a_partition_that_parted_has_just_made_is_read_and_not_known_until_udev_has_renamed_it(
     node, monkeypatch
 ):
     made = nodes("nodes-multipath.json")
-    monkeypatch.setattr(node, "nodes", lambda: {**made, "dm-1": made["dm-1"]._replace(dm_name=f"{ONE}p1")})
-    monkeypatch.setattr(node.Path, "exists", lambda path: True)
+    monkeypatch.setattr(block, "nodes", lambda: {**made, "dm-1": made["dm-1"]._replace(dm_name=f"{ONE}p1")})
+    monkeypatch.setattr(Path, "exists", lambda path: True)
     lun = node.luns([ONE])[0]
     assert [one["type"] for one in lun["signatures"]] == ["gpt", "gpt", "PMBR", "LVM2_member"]
-    assert node.partitions_known(lun) == []
+    assert not is_partition_known(lun)
 
 
 @pytest.mark.parametrize("there", [True, False])
 def test_a_partition_counts_as_known_when_its_file_is_there_too(node, monkeypatch, there):
-    monkeypatch.setattr(node.Path, "exists", lambda path: there)
+    monkeypatch.setattr(Path, "exists", lambda path: there)
     lun = {"wwid": ONE, "multipath": ONE, "paths": ["sda", "sdd"]}
-    assert node.partitions_known(lun) == ([1] if there else [])
+    assert is_partition_known(lun) is there
 
 
 KEYS = ("mpathpersist", "--in", "--read-keys", MAP)
@@ -425,8 +424,8 @@ def test_an_array_that_knows_no_reservations_is_an_error(node):
         node.reservations(ONE)
 
 
-def test_without_mpathpersist_nothing_is_said_about_reservations(node, monkeypatch):
-    monkeypatch.setattr(node.salt.utils.path, "which", lambda program: None)
+def test_without_mpathpersist_nothing_is_said_about_reservations(node):
+    node.host = replace(node.host, find=lambda program: None)
     with pytest.raises(Refused):
         node.reservations(ONE)
 
