@@ -4,7 +4,6 @@
 orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 """
 
-
 from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
 from hadb_core.effects import turn
@@ -104,7 +103,7 @@ def mod_beacon(name, sfun="turn_taken", beacon=True):
 
 
 def _lock():
-    return turn.path(__opts__["cachedir"], documents.minion_ids(host(globals()).document()).values())
+    return turn.path(__opts__["cachedir"], documents.minion_ids(master_of(globals()).document()).values())
 
 
 def packages_whole(name):

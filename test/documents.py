@@ -45,3 +45,9 @@ def changed(path: str, value: Any) -> dict[str, Any]:
     else:
         place[int(last) if isinstance(place, list) else last] = value
     return result
+
+
+def formula_file(url: str, _saltenv: str) -> str | bool:
+    """Stand in for ``cp.get_file_str`` where the file server has this checkout."""
+    path = ROOT / url.removeprefix("salt://")
+    return path.read_text() if path.exists() else False

@@ -59,7 +59,7 @@ def test_what_fails_ends_it_before_the_rest_is_built(
     step = {"result": result, "comment": "", "changes": {}, "__id__": "hadb cluster is hadb's"}
     called, ran = runner(nodes), []
     called.__opts__["cachedir"] = str(tmp_path)
-    states = load("_states/hadb.py", salt=nodes.salt, opts=called.__opts__)
+    states = nodes.states("_states/hadb.py", opts=called.__opts__)
 
     def orchestrate(sls: str, **_how: Any) -> dict[str, Any]:
         states.turn_taken("turn")

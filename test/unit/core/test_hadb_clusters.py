@@ -13,6 +13,7 @@ from inline_snapshot import snapshot
 import documents
 import hadb_clusters
 from hadb_core.errors import Refused
+from hadb_minion import Minion
 from support import load
 
 OPTS = {
@@ -93,19 +94,16 @@ def test_all_clusters_are_known_by_what_their_minions_were_given(pillars: dict[s
 
 
 def test_on_the_master_the_pillar_of_the_named_cluster_counts(pillars: dict[str, Any]) -> None:
-    def content(url: str, _saltenv: str) -> Any:
-        path = documents.ROOT / url.removeprefix("salt://")
-        return path.read_text() if path.exists() else False
+    def minion(cluster: str, opts: dict[str, Any]) -> Minion:
+        grains = {"os_family": "Debian", "osmajorrelease": 13}
+        salts = {"cp.get_file_str": documents.formula_file}
+        pillar = {"hadb_cluster": cluster}
+        return Minion(
+            vars(load("_modules/hadb_version.py", salt=salts, opts=opts, pillar=pillar, grains=grains))
+        )
 
-    grains = {"os_family": "Debian", "osmajorrelease": 13}
-    salts = {"cp.get_file_str": content}
     for name, cluster in (("a1", "south"), ("north", "north")):
-        module = load("_modules/hadb.py", salt=salts, opts=OPTS, pillar={"hadb_cluster": name}, grains=grains)
-        assert module.document()["cluster_name"] == cluster
+        assert minion(name, OPTS).document()["cluster_name"] == cluster
     # A minion cannot ask for another one's.
-    module = load(
-        "_modules/hadb.py", salt=salts, opts={"id": "a1"}, pillar={"hadb_cluster": "north"}, grains=grains
-    )
-    assert "nodes" not in module.document()
-    module = load("_modules/hadb.py", salt=salts, opts=OPTS, pillar={"hadb_cluster": "web"}, grains=grains)
-    assert module.faults()[0].startswith("minion web has no hadb pillar")
+    assert "nodes" not in minion("north", {"id": "a1"}).document()
+    assert minion("web", OPTS).faults()[0].startswith("minion web has no hadb pillar")

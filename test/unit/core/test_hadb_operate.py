@@ -14,7 +14,6 @@ from facts import READY, cluster
 from fake_master import GOOD, SILENT, FakeMaster, both
 
 import hadb_pair
-import hadb_salt
 import hadb_upgrade
 from hadb_core.effects import turn
 from support import load
@@ -201,15 +200,6 @@ def test_preference_of_a_node_that_is_lost_in_the_move_is_lifted_by_the_other_on
         if name.startswith("pacemaker.")
     ]
     assert asked == [("pacemaker.move", ["db1"], ["db2"]), ("pacemaker.clear", ["db2"], ["db", "db2"])]
-
-
-def test_master_whose_modules_are_of_another_version_is_told_to_sync_them(operator: Operator) -> None:
-    del operator.nodes.salt["hadb_master.facts"]
-    assert "`salt-run saltutil.sync_all`" in operator.runner.switchover()["error"]
-    # Any other key is a mistake of ours, and shows where.
-    operator.nodes.salt["hadb.document"] = lambda: {}["nodes"]
-    with pytest.raises(KeyError, match="nodes"):
-        operator.runner.switchover()
 
 
 def test_another_run_is_not_disturbed(operator: Operator, monkeypatch: pytest.MonkeyPatch) -> None:

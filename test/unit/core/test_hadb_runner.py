@@ -15,7 +15,7 @@ import salt.runner
 import salt.utils.event
 from core_shapes import whole
 from facts import READY, cluster
-from fake_master import GOOD, OTHER, SILENT, FakeMaster, both
+from fake_master import GOOD, SILENT, FakeMaster, both
 from inline_snapshot import snapshot
 
 import documents
@@ -66,6 +66,11 @@ class Master:
         self.with_a_pillar: dict[str, frozenset[str]] = {}
         monkeypatch.setattr(hadb_clusters, "with_a_pillar", lambda opts: self.with_a_pillar)
         monkeypatch.setattr(hadb_clusters, "pillar", lambda opts, name: (name, self.pillar))
+        monkeypatch.setattr("hadb_jobs.Jobs", lambda opts: self.nodes.jobs)
+        monkeypatch.setattr(
+            "hadb_remote.Master._checksums", lambda _, kinds: self.nodes.master._checksums(kinds)
+        )
+        monkeypatch.setattr("hadb_handshake.outdated", lambda opts, code: list(code))
         self.runner = load("_runners/hadb.py", opts=OPTS)
 
     @staticmethod
@@ -119,21 +124,7 @@ class Master:
         return type("Pillar", (), {"compile_pillar": lambda pillar: self.pillar})()
 
     def _minion_mods(self, opts: dict[str, Any]) -> dict[str, Any]:
-        def content(url: str, _saltenv: str) -> Any:
-            path = documents.ROOT / url.removeprefix("salt://")
-            return path.read_text() if path.exists() else False
-
-        module = load(
-            "_modules/hadb.py",
-            salt={"cp.get_file_str": content},
-            opts=opts,
-            pillar=opts["pillar"],
-            grains=opts["grains"],
-        )
-        self.nodes.salt.update(
-            {"hadb.document": module.document, "hadb.faults": module.faults, "hadb.this_run": module.this_run}
-        )
-        return self.nodes.master
+        return {"cp.get_file_str": documents.formula_file}
 
     @property
     def facts(self) -> Any:
@@ -511,7 +502,7 @@ def test_a_silent_node_is_told_once(master):
 
 
 def test_an_old_master_is_told_before_its_pillar_is_judged(master):
-    master.nodes.own = {**OTHER, "outdated": ["utils/hadb_core/plan.py"]}
+    master.nodes.outdated = ["utils/hadb_core/plan.py"]
     master.pillar = {"hadb": {"new_key": 1}}
     assert said(master.runner.check()) == snapshot(
         {

@@ -10,11 +10,11 @@ from fake_master import GOOD, SILENT, FakeMaster, both
 from inline_snapshot import snapshot
 
 from hadb_core.errors import HadbError
-from support import load
+from hadb_core.host import Host
 
 
-def states(master: FakeMaster, *, test: bool = False, **functions: Any) -> Any:
-    module = load("_states/hadb.py", opts={"test": test}, salt={**master.salt, **functions})
+def states(master: FakeMaster, *, test: bool = False, **of_host: Any) -> Any:
+    module = master.states("_states/hadb.py", opts={"test": test}, host=Host(**of_host))
     module._PAUSE = 0
     return module
 
@@ -39,7 +39,7 @@ def test_preflight_passes_on_blank_nodes():
 
 def test_preflight_names_a_silent_node_and_one_whose_modules_fail():
     answers = lab_facts()
-    answers["db1"], answers["db2"] = {"ret": "hadb_core.errors.HadbError: no formula", "retcode": 1}, SILENT
+    answers["db1"], answers["db2"] = {"ret": "ERROR: no formula", "retcode": 1}, SILENT
     ret = states(FakeMaster(hadb_facts=answers, hadb_version={"db1": GOOD})).preflight_passed(
         "x", ["system", "luns"]
     )
@@ -81,16 +81,16 @@ def test_a_proof_is_waited_for():
 
 @pytest.mark.parametrize(("faults", "result"), [([], True), (["hadb:nodez: unknown key", "b"], False)])
 def test_a_pillar_is_valid_or_all_its_faults_are_named(faults, result):
-    ret = states(FakeMaster(), **{"hadb.faults": lambda: faults}).pillar_valid("x")
+    ret = states(FakeMaster(), faults=lambda: faults).pillar_valid("x")
     assert ret["result"] is result and all(fault in ret["comment"] for fault in faults)
 
 
-def failing() -> Any:
+def failing(*_: Any, **__: Any) -> Any:
     raise HadbError("no formula")
 
 
 def test_without_the_formula_no_pillar_is_valid_and_nothing_is_known_of_the_node():
-    module = states(FakeMaster(), **{"hadb.faults": failing, "hadb.lacking": failing})
+    module = states(FakeMaster(), faults=failing, document=failing)
     assert module.pillar_valid("x")["result"] is False
     assert "no formula" in module.node_reported("x")["comment"]
 
@@ -98,8 +98,9 @@ def test_without_the_formula_no_pillar_is_valid_and_nothing_is_known_of_the_node
 @pytest.mark.parametrize(
     ("lacking", "words"), [([], "part of the cluster"), (["the key"], "still missing: the key")]
 )
-def test_what_a_node_lacks_is_told_and_never_a_failure(lacking, words):
-    ret = states(FakeMaster(), **{"hadb.lacking": lambda: lacking}).node_reported("x")
+def test_what_a_node_lacks_is_told_and_never_a_failure(monkeypatch, lacking, words):
+    monkeypatch.setattr("hadb_core.ops.node.missing_parts", lambda _host: lacking)
+    ret = states(FakeMaster()).node_reported("x")
     assert ret["result"] is True and words in ret["comment"]
 
 
@@ -108,26 +109,26 @@ def test_what_a_node_lacks_is_told_and_never_a_failure(lacking, words):
 )
 def test_what_a_run_has_changed_is_put_on_the_disk(test, changes, flushed):
     calls = []
-    module = states(FakeMaster(), test=test, **{"hadb_write.flush": lambda: calls.append(1)})
+    module = states(FakeMaster(), test=test, run_all=lambda argv, **_: calls.append(argv) or {"retcode": 0})
     module.__running__ = {"file_|-a_|-a_|-managed": {"changes": changes}, "test_|-b_|-b_|-nop": {"changes": {}}}
     ret = module.changes_kept("x")
     assert (ret["result"], ret["changes"], bool(calls)) == (True, {}, flushed)
 
 
 def test_a_disk_that_does_not_take_the_changes_is_a_failure():
-    module = states(FakeMaster(), **{"hadb_write.flush": failing})
+    module = states(FakeMaster(), run_all=failing)
     module.__running__ = {"x": {"changes": {"new": 1}}}
     ret = module.changes_kept("x")
     assert ret["result"] is False and "may be lost" in ret["comment"] and "no formula" in ret["comment"]
 
 
-def test_a_half_installed_node_is_finished_once():
+def test_a_half_installed_node_is_finished_once(monkeypatch):
     half = [True]
+    monkeypatch.setattr("hadb_core.ops.system.half_installed", lambda _host: half[0])
+    monkeypatch.setattr("hadb_core.ops.system.finish_installation", lambda _host: half.__setitem__(0, False))
 
     def state(test: bool) -> Any:
-        return states(FakeMaster(), test=test, **{
-            "hadb.half_installed": lambda: half[0], "hadb_write.finish_installation": lambda: half.__setitem__(0, False)},
-        ).packages_whole("x")  # fmt: skip
+        return states(FakeMaster(), test=test).packages_whole("x")
 
     predicted = state(test=True)
     assert half == [True] and predicted["result"] is None

@@ -62,8 +62,8 @@ class Master:
     def __init__(self, scratch: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.nodes = healthy(monkeypatch, **{name: both(said) for name, said in ANSWERS.items()})
         self.nodes.settings["backup"] |= {"directory": "/backup", "offsite": {}}
-        real = load("_modules/hadb_master.py", opts={"conf_file": ""})
-        vars(self.nodes.module).update(_in_time=real._in_time, _patiently=real._patiently)
+        del self.nodes.jobs._in_time, self.nodes.jobs._patiently
+        self.nodes.own.opts["conf_file"] = ""
         monkeypatch.setattr("salt.client.get_local_client", lambda _: self)
         monkeypatch.setattr("hadb_pair.Outage", lambda *_: contextlib.nullcontext(SimpleNamespace(seconds=1)))
         self._scratch, self.signal_at, self.is_quick = scratch, 0, False
