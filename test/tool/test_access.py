@@ -216,6 +216,14 @@ print([one.found for one in Server(process.directly, '/run/mysqld/mysqld.sock', 
     assert site.sql(state) == before
 
 
+def test_verify_only_warns_while_a_deployment_tool_has_switched_triggers_off(site):
+    site.deploy(kolla={"password": NEW, "admin": True})
+    for allowed in (True, False):
+        site.pillar["hadb"]["database"]["settings"] = {"log_bin_trust_function_creators": allowed}
+        (refusal,) = site.operation("accounts.findings")
+        assert "ERROR 1419 " in refusal["found"] and refusal["warning"] is allowed
+
+
 def test_a_new_password_of_the_examples_is_refused_and_one_in_use_stays(site):
     refused = site.run_with(nova=nova("change-me-nova"))
     assert refused["result"] is False and "accounts:nova:password" in refused["comment"]
