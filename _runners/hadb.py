@@ -156,27 +156,27 @@ def _status(cluster: str | None) -> dict[str, Any]:
         if "cluster" in known and not is_error(known["cluster"])
     }
     best = standstill.best(views)
+    # Of a node with other code nothing but its line can be read.
+    with_other_code = {
+        node: minion for node, minion in documents.minion_ids(settings).items() if has_other_code(facts[node])
+    }
+    lines = master.headlines(with_other_code).found if with_other_code and not best else {}
+    if lines:
+        return _status_by_line(min(lines.values(), key=headline.badness), absent(settings["nodes"], facts))
     where = standstill.where(best, resources.SERVER)
     waits = standstill.waits(views, settings["pacemaker"]["failure_timeout"])
     holds = sorted({hold for known in views.values() for hold in known["holds"]})
     # Of the node that knows most: one that is cut off takes the other for lost.
-    foreseen = next((facts[node].get("takeover") for node, known in views.items() if known is best), None)
+    answer = next((facts[node].get("takeover") for node, known in views.items() if known is best), None)
+    foreseen: Mapping[str, Any] | None = None if is_error(answer) else answer
     if best and (outdated := _outdated(master, views, best)):
         waits.insert(0, f"{outdated.node}: {outdated.found}; {outdated.remedy}")
-        foreseen = (
-            {**foreseen, "obstacles": [table.returned(outdated)]}
-            if foreseen and "ready" in foreseen
-            else None
-        )
+        foreseen = foreseen and {**foreseen, "obstacles": [table.returned(outdated)]}
     bmc = _bmc(master, settings, where) if headline.idle_fence(best, where) else ""
     # Where no Pacemaker is seen, the database may well run on a node that has told nothing.
     untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
     why = [*untold, *waits, *holds]
-    seen = (best, where, None if is_error(foreseen) else foreseen, why, bmc)
-    # Of a node with other code nothing but its line can be read.
-    with_other_code = {node: minion for node, minion in master.nodes().items() if has_other_code(facts[node])}
-    if with_other_code and not best and (lines := master.headlines(with_other_code).found):
-        return _status_by_line(min(lines.values(), key=headline.badness), absent(settings["nodes"], facts))
+    seen = (best, where, foreseen, why, bmc)
     summary = headline.line(*seen)
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
@@ -373,7 +373,7 @@ def _silent_device(master: hadb_remote.Master, settings: Mapping[str, Any]) -> l
 def _bmc(master: hadb_remote.Master, settings: Mapping[str, Any], node: str) -> str:
     """Return why the other node cannot fence this one, as its BMC says it, ``""`` when nobody knows."""
     peer = documents.peer_of(settings, node)
-    known = master.facts(["bmc"], quick=True).get(peer, {}).get("bmc", {})
+    known: Mapping[str, Any] = master.facts(["bmc"], quick=True)[peer].get("bmc", {})
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
 
 

@@ -1,11 +1,12 @@
 """The operator's commands for backups: make one, list them, restore one, copy them."""
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import hadb_salt
 from hadb_core.backup.restore import side_copy
+from hadb_core.backup.restore.results import Exchanged
 from hadb_core.backup.routes import recovery
 from hadb_core.backup.servers import trial
 from hadb_core.backup.store import timelines
@@ -53,7 +54,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
     """
     pair = Pair(__opts__, cluster, alone=False)
     directory, database = _directory(pair), pair.settings["database"]
-    done = {}
+    done: dict[str, Any] = {}
     if not test:
         pair.require_database()
         how = (directory, pair.settings["backup"]["keep"], database["config_file"], database["socket"])
@@ -69,10 +70,10 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
                 "damaged": made["damaged"],
             }
     own, other = _catalogs(pair, pair.with_volume or pair.members[0])
-    skipped = {**other.get("skipped", {}), **own["skipped"]}
+    skipped = {**other["skipped"], **own["skipped"]}
     found = {
         **done,
-        "backups": {**other.get("backups", {}), **own["backups"]},
+        "backups": {**other["backups"], **own["backups"]},
         "restorable": [
             recovery.Window(*window).line + ("" if own["origin"] else f" (volume {volume[:8]})")
             for volume, windows in own["windows"].items()
@@ -88,7 +89,7 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
         __opts__,
         "hadb.backup",
         found,
-        lambda: tables.backups(found, {**other.get("rows", {}), **own["rows"]}),
+        lambda: tables.backups(found, {**other["rows"], **own["rows"]}),
     )
 
 
@@ -155,49 +156,63 @@ def restore(
     directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
     if not node:
         raise HadbError("no node has the volume: `salt-run hadb.status` says why")
-    how: dict[str, Any] = {"socket": server["socket"], "test": test}
-    source: dict[str, Any] = {
-        "name": name,
-        "replace": replace,
-        "config": server["config_file"],
-        **_until(until),
-    }
+    socket, config, datadir = server["socket"], server["config_file"], server["datadir"]
+    mount_point = pair.settings["storage"]["filesystem"]["mount_point"]
     verb = "Would restore" if test else "Restored"
     if goal and not isinstance(goal, str):
         _refuse_lesser(pair, node, goal)
     if remove:
-        done = pair.do(restores.undo, node)(directory, dump=name, remove=True, **how)
-        return {
-            "result": f"{'Would remove' if test else 'Removed'} {name} on {node}: {done['bytes'] >> 20} MiB"
-        }
+        size = pair.do(restores.undo, node)(directory, socket=socket, test=test, dump=name, remove=True)[
+            "bytes"
+        ]
+        return {"result": f"{'Would remove' if test else 'Removed'} {name} on {node}: {size >> 20} MiB"}
     if database != "*":
         with _if_interrupted(_OLD_OR_NEW):
             done = pair.watch(database_restores.restore_database, node)(
-                directory, database, **source, **how, allow_damaged=allow_damaged
+                directory,
+                database,
+                name=name,
+                replace=replace,
+                config=config,
+                socket=socket,
+                test=test,
+                until=_until(until),
+                allow_damaged=allow_damaged,
             )
         named = ", ".join(selection.names(database, ()))
         result = f"{verb} database {named} from {_source(done)} on {node}{_replayed(done, until)}"
         return _answer(result, done, _saved(done))
-    how |= {
-        "datadir": server["datadir"],
-        "mount_point": pair.settings["storage"]["filesystem"]["mount_point"],
-    }
-    if undo and name:
-        with _if_interrupted(_OLD_OR_NEW):
-            done = pair.do(restores.undo, node)(directory, dump=name, **how, allow_damaged=allow_damaged)
-        return _answer(f"{verb} the databases of {done['name']} on {node}", done, _saved(done))
-    # The data gets the pillar's passwords, of which the pillar's fingerprint says nothing.
-    if pair.refresh_pillar(node):
+    # All data gets the pillar's passwords, of which the pillar's fingerprint says nothing.
+    if not (undo and name) and pair.refresh_pillar(node):
         say(
             f"Warning: `salt-run hadb.check` shows faults of the pillar, so {node} goes by the one that it has"
         )
     if undo:
-        with _if_interrupted(_INTACT):
-            done = pair.do(restores.undo, node)(directory, **how, allow_damaged=allow_damaged)
-        return _answer(f"{verb} the data of {done['name']} on {node}", done, _kept(node, done))
+        with _if_interrupted(_OLD_OR_NEW if name else _INTACT):
+            undone = pair.do(restores.undo, node)(
+                directory,
+                datadir=datadir,
+                mount_point=mount_point,
+                socket=socket,
+                test=test,
+                dump=name,
+                allow_damaged=allow_damaged,
+            )
+        what, before = ("databases", _saved(undone)) if name else ("data", _kept(node, undone))
+        return _answer(f"{verb} the {what} of {undone['name']} on {node}", undone, before)
     with _if_interrupted(_INTACT):
         done = pair.watch(restores.restore, node)(
-            directory, user=server["user"]["name"], **source, **how, allow_damaged=allow_damaged
+            directory,
+            name=name,
+            replace=replace,
+            datadir=datadir,
+            mount_point=mount_point,
+            user=server["user"]["name"],
+            config=config,
+            socket=socket,
+            until=_until(until),
+            test=test,
+            allow_damaged=allow_damaged,
         )
     answer = _answer(f"{verb} {_source(done)} on {node}{_replayed(done, until)}", done, _kept(node, done))
     if test:
@@ -256,7 +271,7 @@ def copy(
         }
     node = pair.known(node or pair.with_volume or pair.members[0])
     done = pair.watch(backup_copies.copy, node)(
-        directory, name=name, **goal, datadir=server["datadir"], config=server["config_file"], test=test
+        directory, name=name, until=goal, datadir=server["datadir"], config=server["config_file"], test=test
     )
     result = f"{'Would copy' if test else 'Copied'} {_source(done)} to {node}:{done['place']}{_replayed(done, until)}"
     use = {
@@ -311,11 +326,11 @@ def offsite(
         raise Refused("`new_repository` is only for a copy", "leave it out: a fetch reads any repository")
     node = pair.with_volume or pair.members[0]
     if not fetch:
-        done = pair.do(backup_offsite.offsite, node)(test=test, new_repository=new_repository)
+        sent = pair.do(backup_offsite.offsite, node)(test=test, new_repository=new_repository)
         return {
-            **({} if test else {"result": f"Saved snapshot {done['saved']}"}),
-            "snapshots": done["snapshots"],
-            **({"warnings": done["warnings"]} if done.get("warnings") else {}),
+            **({} if test else {"result": f"Saved snapshot {sent['saved']}"}),
+            "snapshots": sent["snapshots"],
+            **({"warnings": sent["warnings"]} if sent.get("warnings") else {}),
         }
     done = pair.watch(backup_offsite.fetch, node)(snapshot=str(snapshot), test=test)
     result = (
@@ -333,14 +348,14 @@ def offsite(
     }
 
 
-def _until(until: object) -> dict[str, str]:
+def _until(until: object) -> str:
     """Return the argument for a node. A time is in the master's zone, unless it is copied from a node's binlog."""
     goal = timelines.goal(until)
     if not goal:
-        return {}
+        return ""
     if isinstance(goal, str) or timelines.AS_IN_BINLOGS.fullmatch(str(until).strip()):
-        return {"until": str(until).strip()}
-    return {"until": "now" if goal == recovery.LATEST else timelines.told(goal)}
+        return str(until).strip()
+    return "now" if goal == recovery.LATEST else timelines.told(goal)
 
 
 @contextlib.contextmanager
@@ -351,7 +366,7 @@ def _if_interrupted(advice: str) -> Iterator[None]:
         raise HadbError(f"{error}; {advice}") from None
 
 
-def _answer(result: str, done: dict[str, Any], before: str | None) -> dict[str, Any]:
+def _answer(result: str, done: Mapping[str, Any], before: str | None) -> dict[str, Any]:
     half = ", ".join(done.get("half_restored", ()))
     answer = {
         "result": f"{result}, but {half} is half restored" if half else result,
@@ -364,19 +379,19 @@ def _answer(result: str, done: dict[str, Any], before: str | None) -> dict[str, 
     return hadb_salt.failed(__context__, answer) if half else answer
 
 
-def _source(done: dict[str, Any]) -> str:
+def _source(done: recovery.Report) -> str:
     return f"backup {done['name']} ({done['origin']})"
 
 
-def _saved(done: dict[str, Any]) -> str:
+def _saved(done: Exchanged) -> str:
     return kept.described(done["old"], done["old_bytes"]) if done.get("old") else ""
 
 
-def _kept(node: str, done: dict[str, Any]) -> str:
+def _kept(node: str, done: Exchanged) -> str:
     return f"{node}:{done.get('old')}; `salt-run hadb.restore undo=True` brings it back, remove it when all is well"
 
 
-def _replayed(done: dict[str, Any], until: object) -> str:
+def _replayed(done: recovery.Report, until: object) -> str:
     goal = timelines.goal(until)
     if not goal:
         return ""
@@ -390,24 +405,26 @@ def _replayed(done: dict[str, Any], until: object) -> str:
     return f"{replaying} up to {timelines.told(min(moment, done['through']))}{end if done['through'] < moment else ''}"
 
 
-def _catalogs(pair: Pair, node: str) -> tuple[dict[str, Any], dict[str, Any]]:
+def _catalogs(pair: Pair, node: str) -> tuple[backups.Catalog, backups.Catalog]:
     """Return what a node could restore, and what the other one could as far as it tells."""
     where, peer = (_directory(pair), pair.settings["database"]["datadir"]), pair.other(node)
     # The other one first: on a share that grows it must not seem to have more.
+    other = backups.Catalog(backups={}, rows={}, skipped={}, origin="", windows={}, kept=[])
     try:
-        other = pair.do(backups.catalog, peer)(*where) if peer in pair.members else {}
+        if peer in pair.members:
+            other = pair.do(backups.catalog, peer)(*where)
     except HadbError as error:
-        other = {"skipped": {peer: str(error)}}
+        other["skipped"][peer] = str(error)
     return pair.do(backups.catalog, node)(*where), other
 
 
 def _refuse_lesser(pair: Pair, node: str, moment: float) -> None:
     """Raise Refused where each node archives to its own disk, and the other one gets closer to a moment."""
     own, other = _catalogs(pair, node)
-    origin, peer = own["origin"] or other.get("origin"), pair.other(node)
+    origin, peer = own["origin"] or other["origin"], pair.other(node)
     here, there = (
         max(
-            (min(end, moment) for start, end, _ in one.get("windows", {}).get(origin, ()) if start <= moment),
+            (min(end, moment) for start, end, _ in one["windows"].get(origin, ()) if start <= moment),
             default=0,
         )
         for one in (own, other)

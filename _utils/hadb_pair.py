@@ -5,7 +5,8 @@ import functools
 import shlex
 import socket
 import sys
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, ParamSpec, TypeVar
 
 import hadb_remote
@@ -17,13 +18,24 @@ from hadb_core.corosync import quorum
 from hadb_core.effects import turn
 from hadb_core.effects.outage import Outage
 from hadb_core.errors import HadbError, Refused
-from hadb_core.findings import MINION, SILENT, absent, has_other_code, is_error
+from hadb_core.findings import (
+    MINION,
+    SILENT,
+    Error,
+    Objection,
+    ReturnedFinding,
+    absent,
+    has_other_code,
+    is_error,
+)
 from hadb_core.host import RemoteOperation
 from hadb_core.ops import backup_jobs, qdevice, readiness, server_online
-from hadb_core.ops import facts as facts_ops
 from hadb_core.ops import moves as moves_ops
+from hadb_core.ops.facts import Facts, Switchover, facts
 from hadb_core.orch import remote
+from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import document as documents
+from hadb_core.status.forecast import NodeFinding, Takeover
 
 _Arguments = ParamSpec("_Arguments")
 _Result = TypeVar("_Result")
@@ -55,6 +67,39 @@ def say(line: str) -> None:
     """Tell the operator what is under way, beside the result."""
     sys.stderr.write(f"{line}\n")
     sys.stderr.flush()
+
+
+@dataclass
+class _Member:
+    """What a node that is in the cluster has told. What is None has not been asked for yet."""
+
+    cluster: ClusterStatus
+    takeover: Takeover | None
+    unfit: list[ReturnedFinding] | Error | None
+    against_a_move: list[ReturnedFinding]
+    is_drained: bool
+
+
+def _members(answers: Mapping[str, Facts]) -> dict[str, _Member]:
+    """Return the nodes that have answered and are in the cluster."""
+    members = {}
+    for node, known in answers.items():
+        if MINION in known:
+            continue
+        cluster, checks = known["cluster"], known.get("switchover", Switchover())
+        if is_error(checks):
+            checks = Switchover()
+        takeover = checks.get("takeover", known.get("takeover"))
+        if is_error(cluster) or is_error(takeover) or not cluster["running"]:
+            continue
+        members[node] = _Member(
+            cluster,
+            takeover,
+            checks.get("unfit"),
+            checks.get("against_a_move", []),
+            checks.get("is_drained", False),
+        )
+    return members
 
 
 class Pair:
@@ -95,20 +140,19 @@ class Pair:
         if not asks:
             return
         answers = self._asked(moves)
-        self._facts = {node: known for node, known in answers.items() if self._is_member(known)}
+        self._members = _members(answers)
         other_code = absent([node for node, known in answers.items() if has_other_code(known)], answers)
-        if other_code and not (is_emergency and self._facts):
+        if other_code and not (is_emergency and self._members):
             raise Refused(
                 f"nothing was changed: {'; '.join(f'{one.node}: {one.found}' for one in other_code)}",
                 f"{'; '.join(dict.fromkeys(one.remedy for one in other_code))}. "
                 "In an emergency, `salt-call --local pacemaker.move NODE` on a node moves the database",
             )
-        if not self._facts:
+        if not self._members:
             raise HadbError("no node reports the cluster's status: `salt-run hadb.status` says why")
-        self._seen = max(self._facts.values(), key=lambda known: "takeover" in known)
-        if "takeover" not in self._seen:
-            self._seen["takeover"] = self.do(readiness.takeover)()
-        self.active: str = self._seen["takeover"]["active"]
+        seen = max(self._members.values(), key=lambda member: member.takeover is not None)
+        self._cluster, self._takeover = seen.cluster, seen.takeover or self.do(readiness.takeover)()
+        self.active = self._takeover["active"]
         self.passive = self.other(self.active) if self.active else ""
 
     def _open(self, cluster: str | None) -> None:
@@ -116,46 +160,40 @@ class Pair:
         self.settings = self._master.document()
         self._minions = documents.minion_ids(self.settings) if self.settings.get("nodes") else {}
 
-    def _asked(self, moves: bool) -> dict[str, Any]:
+    def _asked(self, moves: bool) -> dict[str, Facts]:
         """Return what both nodes know. A lost node is given up soon; one that is in the cluster may only be busy."""
         topics = ["cluster", "switchover" if moves else "takeover"]
-        facts = self._facts_of(topics, quick=True)
-        for known in filter(self._is_member, facts.values()):
-            for node, state in known["cluster"]["nodes"].items():
-                silent = facts.get(node, {}).get(MINION, {}).get("code") == SILENT
-                if silent and state["online"] and not state["unclean"]:
+        answers = self._master.facts(topics, quick=True)
+        silent = [
+            node
+            for node, known in answers.items()
+            if MINION in known and known["minion"].get("code") == SILENT
+        ]
+        for member in _members(answers).values():
+            for node, state in member.cluster["nodes"].items():
+                if node in silent and state["online"] and not state["unclean"]:
                     say(
                         f"{node} is in the cluster, but its Salt minion has not answered. Asking it again ..."
                     )
-                    return self._facts_of(topics, quick=False)
-        return facts
-
-    def _facts_of(self, topics: list[str], quick: bool) -> dict[str, Any]:
-        facts = self._master.facts(topics, quick=quick)
-        # What is missing there is asked for when it is needed.
-        return {node: {**known, **known.get("switchover", {})} for node, known in facts.items()}
-
-    @staticmethod
-    def _is_member(known: Mapping[str, Any]) -> bool:
-        if MINION in known or is_error(known["cluster"]) or is_error(known.get("takeover")):
-            return False
-        return bool(known["cluster"]["running"])
+                    return self._master.facts(topics)
+        return answers
 
     @property
     def members(self) -> list[str]:
         """The nodes that answer and are in the cluster."""
-        return list(self._facts)
+        return list(self._members)
 
     @property
     def emptied(self) -> str:
         """The node that is in standby, ``""`` when none is."""
-        nodes = self._seen["cluster"]["nodes"]
+        nodes = self._cluster["nodes"]
         return next((name for name, state in nodes.items() if state.get("standby")), "")
 
     @property
     def with_volume(self) -> str:
         """The node that has the volume, ``""`` when none has: it may have no running database."""
-        return str(self._seen["cluster"]["resources"].get(resources.FILESYSTEM, {}).get("node") or "")
+        filesystem = self._cluster["resources"].get(resources.FILESYSTEM)
+        return (filesystem and filesystem["node"]) or ""
 
     def known(self, node: str) -> str:
         """Return a node's name, also for its minion's. Raises Refused when the cluster has no such node."""
@@ -199,7 +237,7 @@ class Pair:
 
     def refuse_without_vote(self) -> None:
         """Raise Refused where one node alone would have no quorum."""
-        for one in self._seen["takeover"].get("findings", ()):
+        for one in self._takeover["findings"]:
             if one["code"] == notices.NO_VOTE:
                 raise Refused(one["found"], one["remedy"])
         # The monitor may not run, so the nodes are asked too.
@@ -216,18 +254,21 @@ class Pair:
 
     def refuse_unable(self, node: str) -> None:
         """Raise Refused with the reasons why a node could not run the database, or it could not get there."""
-        foreseen = self._seen["takeover"]
+        foreseen = self._takeover
         if node != foreseen["node"]:
             return
-        reasons = foreseen["obstacles"] or [one for one in self._unfit(node) if not one.get("warning")]
+        reasons: Sequence[Objection] = foreseen["obstacles"] or [
+            one for one in self._unfit(node) if not one.get("warning")
+        ]
         if reasons:
             raise Refused(
                 f"{node} cannot take over, so nothing was moved: "
                 + "; ".join(one["found"] for one in reasons),
                 ", ".join(one["remedy"] for one in reasons),
             )
-        reported = [one for one in foreseen.get("findings", ()) if one["code"] in table.AGAINST_A_MOVE]
-        reasons = self._facts.get(self.active, {}).get("against_a_move") or reported
+        reported = [one for one in foreseen["findings"] if one["code"] in table.AGAINST_A_MOVE]
+        active = self._members.get(self.active)
+        reasons = (active and active.against_a_move) or reported
         if reasons:
             raise Refused(
                 f"the database cannot leave {self.active}, so nothing was moved: "
@@ -235,25 +276,24 @@ class Pair:
                 ", ".join(one["remedy"] for one in reasons),
             )
         for one in self._unfit(node):
-            say(f"Warning: {node}, {one.get('code', 'takeover')}: {one['found']}")
+            say(f"Warning: {node}, {one['code']}: {one['found']}")
 
-    def _unfit(self, node: str) -> list[dict[str, Any]]:
+    def _unfit(self, node: str) -> list[ReturnedFinding]:
         """Return what ``hadb.verify`` has against a node at this moment; the cluster knows it some seconds later."""
-        if node in self._facts and "unfit" not in self._facts[node]:
-            self._facts[node] = {
-                **self._facts[node],
-                "unfit": self.do(facts_ops.facts, node)(["unfit"])["unfit"],
-            }
-        told = self._facts.get(node, {}).get("unfit", [])
-        return [] if is_error(told) else list(told)
+        member = self._members.get(node)
+        if member is None:
+            return []
+        if member.unfit is None:
+            member.unfit = self.do(facts, node)(["unfit"])["unfit"]
+        return [] if is_error(member.unfit) else member.unfit
 
     def newer_server(self, node: str) -> str:
         """Return in words that a node has a later series of the server than the one that ran when this command began."""
-        told = self._seen["takeover"].get("findings", [])
+        found: list[ReturnedFinding | NodeFinding] = [*self._takeover["findings"]]
         # A move that is forced must not depend on one more answer.
         with contextlib.suppress(HadbError):
-            told = [*self._unfit(node), *told]
-        return next((one["found"] for one in told if one.get("code") == "server-newer"), "")
+            found = [*self._unfit(node), *found]
+        return next((one["found"] for one in found if one["code"] == "server-newer"), "")
 
     def refuse_newer_server(self, node: str, instead: str) -> None:
         """Raise Refused where the database could not come back from a node; ``instead`` is the way to consent."""
@@ -266,14 +306,18 @@ class Pair:
 
         A move needs no such question before it: ``pacemaker.move`` asks by itself, at the moment that counts.
         """
-        work = self.active in self._facts and self.do(backup_jobs.running, self.active)()
+        work = self.active in self._members and self.do(backup_jobs.running, self.active)()
         if work and not force:
             raise holder.Work(**work).refusal()
         return str(work["found"]) if work else ""
 
     def drain(self, test: bool = False) -> None:
         """Prepare the server for its stop. Raises HadbError while a long transaction runs."""
-        if self.active in self._facts and not self._facts[self.active].pop("is_drained", False):
+        active = self._members.get(self.active)
+        if active and active.is_drained:
+            # That was so when the command began, and counts once.
+            active.is_drained = False
+        elif active:
             self.do(server_online.drain, self.active)(self.settings["database"]["socket"], test=test)
 
     def move(self, to: str, by: str, force: bool = False) -> dict[str, Any]:
@@ -285,7 +329,7 @@ class Pair:
         if not force:
             self.drain()
         say(f"{to} can take over. Moving the database there ...")
-        done: dict[str, Any] = {}
+        done: moves_ops.Moved = {}
         outage = self.outage(lambda: done.update(self._carry(to, by, force)))
         self.active, self.passive = to, self.other(to)
         killed = (
@@ -299,16 +343,16 @@ class Pair:
             warnings.append(f"the move has cut off {done['cut_off']}")
         return {"outage": outage, **({"warning": "; ".join(warnings)} if warnings else {})}
 
-    def _carry(self, to: str, by: str, force: bool) -> dict[str, Any]:
+    def _carry(self, to: str, by: str, force: bool) -> moves_ops.Moved:
         # Through the node that loses the database: should the other one die meanwhile, the preference is lifted, which would
         # take the database there again as soon as it returns.
-        through = self.other(to) if self.other(to) in self._facts else to
+        through = self.other(to) if self.other(to) in self._members else to
         try:
             if through == to:
                 say(
                     f"Warning: {self.other(to)} does not answer, so a transaction or a backup there may be cut off"
                 )
-            return dict(self.do(moves_ops.move, through)(to, force=force, by=by))
+            return self.do(moves_ops.move, through)(to, force=force, by=by)
         except StillRunning:
             raise
         except Silent:

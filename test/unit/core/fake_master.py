@@ -73,18 +73,19 @@ class FakeMaster:
         found = self.answers[fun.replace(".", "_")]
         found = found.pop(0) if isinstance(found, list) else found
         if fun == "hadb.facts":
-            found = {minion: self._stamped(value) for minion, value in found.items()}
+            found = {minion: self._stamped(value, *how["arg"]) for minion, value in found.items()}
         return {
             minion: value if value is SILENT or "ret" in _mapping(value) else {"ret": value, "retcode": 0}
             for minion, value in found.items()
             if minion in tgt
         }
 
-    def _stamped(self, facts: Any) -> Any:
-        """Facts are of this release and the master's pillar, unless they say otherwise."""
+    def _stamped(self, facts: Any, topics: Any = ()) -> Any:
+        """Facts are of this release and the master's pillar, and a node is fit, unless they say otherwise."""
         if not isinstance(facts, dict) or "ret" in facts:
             return facts
-        return {"release": VERSION, "digest": digest(self.settings), **facts}
+        fit = {"unfit": []} if "unfit" in topics else {}
+        return {"release": VERSION, "digest": digest(self.settings), **fit, **facts}
 
     @property
     def questions(self) -> list[str]:

@@ -9,7 +9,9 @@ from core_shapes import whole
 
 from documents import document
 from hadb_core.orch import due
+from hadb_core.pillar.document import digest
 
+CURRENT = {"digest": digest(document())}
 DONE = {"__id__": "one", "result": True, "changes": {}}
 
 
@@ -21,7 +23,7 @@ def test_a_whole_cluster_lacks_nothing() -> None:
         due.lacking(
             document(),
             {
-                node: {topic: told[topic] for topic in (*due.TOPICS, "clients")}
+                node: {topic: told[topic] for topic in (*due.TOPICS, "clients")} | CURRENT
                 for node, told in known.items()
             },
         )
@@ -35,7 +37,7 @@ def test_a_whole_cluster_lacks_nothing() -> None:
 def test_what_a_preflight_or_a_proof_would_find_is_to_be_done(topic: str, value: Any) -> None:
     known = whole()
     known["db2"][topic] = value
-    assert due.lacking(document(), known)
+    assert due.lacking(document(), {node: told | CURRENT for node, told in known.items()})
 
 
 @pytest.mark.parametrize(

@@ -425,6 +425,7 @@ def test_the_list_of_clusters_does_not_take_a_minions_error_for_silence(master):
         "a1": {"ret": "'pacemaker.headline' is not available.", "retcode": 254},
         "a2": SILENT,
     }
+    master.nodes.answers["cmd_run_stdout"] = {"a1": {"ret": "ERROR: no hadb-status", "retcode": 1}}
     (line,) = master.runner.status()["clusters"]
     assert line.startswith("south (a1, a2): UNKNOWN: a1: it has no function pacemaker.headline: ")
     assert "`salt-run hadb.check` syncs them" in line

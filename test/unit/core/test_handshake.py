@@ -162,10 +162,10 @@ def test_a_helper_that_was_replaced_under_a_running_minion_is_named(
 ):
     file = tmp_path / "fake.py"
     file.write_text(OLD)
-    module = types.ModuleType("hadb_core.fake")
-    module.__file__ = str(file)
-    exec(compile(OLD, str(file), "exec", dont_inherit=True), module.__dict__)
-    monkeypatch.setitem(sys.modules, "hadb_core.fake", module)
+    loaded = types.ModuleType("hadb_core.fake")
+    loaded.__file__ = str(file)
+    exec(compile(OLD, str(file), "exec", dont_inherit=True), loaded.__dict__)
+    monkeypatch.setitem(sys.modules, "hadb_core.fake", loaded)
     if new is None:
         file.unlink()
     else:

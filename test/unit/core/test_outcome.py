@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 from inline_snapshot import snapshot
 
 from hadb_core.errors import CommandFailed, Refused
@@ -111,8 +113,9 @@ def test_remarks_are_told_with_and_without_changes():
 
 def test_carry_out_calls_the_module_function_of_each_step():
     made = []
-    carry_out({"halvm.make": lambda name: made.append(name)}, "halvm", Plan((STEP,)))
-    assert made == ["thing"]
+    operations = SimpleNamespace(make=lambda host, name: made.append((host, name)))
+    carry_out("here", operations, Plan((STEP,)))
+    assert made == [("here", "thing")]
 
 
 def test_neighbours_that_differ_in_one_argument_are_carried_out_together():

@@ -20,7 +20,7 @@ def test_silence_has_many_forms(returned):
 @pytest.mark.parametrize(
     "answer",
     [
-        {"ret": "Traceback\n  x\nhadb_core.errors.Refused: no\n\n", "retcode": 1},
+        {"ret": "Traceback\n  x\nno\n\n", "retcode": 1},
         {"ret": "Traceback\n  x\nno", "failed": True},
         {"ret": "no", "success": False},
     ],
@@ -30,7 +30,7 @@ def test_a_function_that_failed_is_told_by_its_last_line(answer):
 
 
 def test_of_several_faults_at_once_all_are_told():
-    ret = "Traceback\n  x\nhadb_core.errors.Invalid: one\ntwo\n"
+    ret = "ERROR: one\ntwo\n"
     assert read(["m1"], {"m1": {"ret": ret, "retcode": 1}}).failed == {"m1": "one\ntwo"}
 
 

@@ -11,12 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from fake_master import FakeMaster
 from inline_snapshot import snapshot
 
 from hadb_core import waiting
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
-from support import load, own_clock
+from support import own_clock
 
 CORE = Path(turn.__file__).parents[2]
 HOLD = """
@@ -130,8 +131,9 @@ def test_a_turn_is_waited_for(tmp_path, holder, monkeypatch):
 
 
 def test_the_state_tells_whom_it_waited_for_and_fails_when_that_never_ends(tmp_path, holder, monkeypatch):
-    settings = {"hadb.document": lambda: {"nodes": {"db2": {}, "db1": {"minion_id": "db1.example.org"}}}}
-    states = load("_states/hadb.py", opts={"test": False, "cachedir": str(tmp_path)}, salt=settings)
+    master = FakeMaster()
+    master.settings = {"nodes": {"db2": {}, "db1": {"minion_id": "db1.example.org"}}}
+    states = master.states("_states/hadb.py", opts={"cachedir": str(tmp_path)})
     (tmp_path / "lock").rename(tmp_path / "hadb-db1.example.org-db2.lock")
     monkeypatch.setattr(states, "_TURN", 0)
     failed = states.turn_taken("x")
