@@ -15,6 +15,7 @@ from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.plan import Plan
 from hadb_core.settings import WantedLun
 from hadb_core.storage import storage_grow, storage_plan, storage_retire, storage_volume
+from hadb_core.storage.block_lun import Lun
 from hadb_minion import host
 
 __virtualname__ = "halvm"
@@ -46,16 +47,11 @@ def partitioned(name: str, vg: str, luns: list[WantedLun], multipath: bool = Tru
             - vg: db-vg
             - luns: [{wwid: 36001405aabbccdd00000000000000001, min_size: 1099511627776}]
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        volume_write,
-        lambda: storage_plan.plan_partitions(
-            volume.luns(here, _wwids(luns)), volume.report(here), luns, vg, multipath
-        ),
-        "Every shared LUN has its partition",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_plan.plan_partitions(_read(here, luns), volume.report(here), luns, vg, multipath)
+
+    return _converge(name, plan, volume_write, "Every shared LUN has its partition")
 
 
 def partitions_known(name: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
@@ -71,14 +67,11 @@ def partitions_known(name: str, luns: list[WantedLun], multipath: bool = True) -
           halvm.partitions_known:
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        volume_write,
-        lambda: storage_plan.plan_unknown_partitions(volume.luns(here, _wwids(luns)), luns, multipath),
-        "The kernel knows every partition of the shared LUNs",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_plan.plan_unknown_partitions(_read(here, luns), luns, multipath)
+
+    return _converge(name, plan, volume_write, "The kernel knows every partition of the shared LUNs")
 
 
 def sizes_known(name: str, luns: list[WantedLun]) -> StateResult:
@@ -94,14 +87,11 @@ def sizes_known(name: str, luns: list[WantedLun]) -> StateResult:
           halvm.sizes_known:
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        growth,
-        lambda: storage_grow.plan_sizes(growth.sizes(here, _wwids(luns))),
-        "This node knows how large every shared LUN is",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_grow.plan_sizes(growth.sizes(here, _wwids(luns)))
+
+    return _converge(name, plan, growth, "This node knows how large every shared LUN is")
 
 
 def pv_present(name: str, vg: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
@@ -118,16 +108,11 @@ def pv_present(name: str, vg: str, luns: list[WantedLun], multipath: bool = True
             - vg: db-vg
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        volume_write,
-        lambda: storage_plan.plan_pvs(
-            volume.luns(here, _wwids(luns)), volume.report(here), luns, vg, multipath
-        ),
-        "Every shared LUN is a physical volume",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_plan.plan_pvs(_read(here, luns), volume.report(here), luns, vg, multipath)
+
+    return _converge(name, plan, volume_write, "Every shared LUN is a physical volume")
 
 
 def vg_present(name: str, luns: list[WantedLun], multipath: bool = True) -> StateResult:
@@ -145,16 +130,11 @@ def vg_present(name: str, luns: list[WantedLun], multipath: bool = True) -> Stat
           halvm.vg_present:
             - luns: [{wwid: 36001405aabbccdd00000000000000001}]
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        volume_write,
-        lambda: storage_plan.plan_vg(
-            volume.luns(here, _wwids(luns)), volume.report(here), luns, name, multipath
-        ),
-        f"Volume group {name} is present",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_plan.plan_vg(_read(here, luns), volume.report(here), luns, name, multipath)
+
+    return _converge(name, plan, volume_write, f"Volume group {name} is present")
 
 
 def lv_present(name: str, vg: str, size: str | int) -> StateResult:
@@ -175,14 +155,11 @@ def lv_present(name: str, vg: str, size: str | int) -> StateResult:
             - vg: db-vg
             - size: 100%FREE
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        volume_write,
-        lambda: storage_plan.plan_lv(volume.report(here), vg, name, size),
-        f"Logical volume {vg}/{name} is present",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_plan.plan_lv(volume.report(here), vg, name, size)
+
+    return _converge(name, plan, volume_write, f"Logical volume {vg}/{name} is present")
 
 
 def formatted(name: str, vg: str, fstype: str) -> StateResult:
@@ -201,14 +178,11 @@ def formatted(name: str, vg: str, fstype: str) -> StateResult:
             - vg: db-vg
             - fstype: ext4
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        volume_write,
-        lambda: storage_volume.plan_format(volume.volume(here, vg, name), fstype),
-        f"{vg}/{name} holds {fstype}",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_volume.plan_format(volume.volume(here, vg, name), fstype)
+
+    return _converge(name, plan, volume_write, f"{vg}/{name} holds {fstype}")
 
 
 def retired(name: str, luns: list[WantedLun]) -> StateResult:
@@ -226,14 +200,11 @@ def retired(name: str, luns: list[WantedLun]) -> StateResult:
           halvm.retired:
             - luns: [{wwid: 36001405aabbccdd00000000000000001, retire: True}, {wwid: 36001405aabbccdd00000000000000002}]
     """
-    here = host(globals())
-    return _converge(
-        name,
-        here,
-        growth,
-        lambda: storage_retire.plan_retire(volume.luns(here, _wwids(luns)), volume.report(here), luns, name),
-        f"{name} is on the LUNs that stay",
-    )
+
+    def plan(here: Host) -> Plan:
+        return storage_retire.plan_retire(_read(here, luns), volume.report(here), luns, name)
+
+    return _converge(name, plan, growth, f"{name} is on the LUNs that stay")
 
 
 def grown(
@@ -267,11 +238,10 @@ def grown(
             - fstype: ext4
             - mount_point: /dbmnt
     """
-    here = host(globals())
 
-    def plan() -> Plan:
+    def plan(here: Host) -> Plan:
         return storage_grow.plan_grow(
-            volume.luns(here, _wwids(luns)),
+            _read(here, luns),
             volume.report(here),
             luns,
             volume.volume(here, vg, name),
@@ -282,7 +252,7 @@ def grown(
             sizes=growth.sizes(here, _wwids(luns)),
         )
 
-    return _converge(name, here, growth, plan, f"{vg}/{name} and its filesystem have the size that is wanted")
+    return _converge(name, plan, growth, f"{vg}/{name} and its filesystem have the size that is wanted")
 
 
 def mounted(
@@ -311,9 +281,8 @@ def mounted(
             - fstype: ext4
             - options: noatime
     """
-    here = host(globals())
 
-    def plan() -> Plan:
+    def plan(here: Host) -> Plan:
         return storage_volume.plan_mount(
             volume.volume(here, vg, lv),
             name,
@@ -323,7 +292,7 @@ def mounted(
             managed=_is_managed(managed_by_cluster, vg, name),
         )
 
-    return _converge(name, here, volume_write, plan, f"{vg}/{lv} is in place at {name}")
+    return _converge(name, plan, volume_write, f"{vg}/{lv} is in place at {name}")
 
 
 def released(
@@ -351,9 +320,8 @@ def released(
             - lv: db-vol
             - expect_mounted: True
     """
-    here = host(globals())
 
-    def plan() -> Plan:
+    def plan(here: Host) -> Plan:
         return storage_volume.plan_release(
             volume.volume(here, vg, lv),
             name,
@@ -361,15 +329,17 @@ def released(
             expect_mounted=expect_mounted and __opts__["test"],
         )
 
-    return _converge(name, here, volume_write, plan, f"{vg}/{lv} is left to Pacemaker")
+    return _converge(name, plan, volume_write, f"{vg}/{lv} is left to Pacemaker")
 
 
-def _converge(
-    name: str, here: Host, operations: ModuleType, plan: Callable[[], Plan], done: str
-) -> StateResult:
-    return converge(
-        name, plan=plan, apply=partial(carry_out, here, operations), test=__opts__["test"], done=done
-    )
+def _converge(name: str, plan: Callable[[Host], Plan], operations: ModuleType, done: str) -> StateResult:
+    here = host(globals())
+    apply = partial(carry_out, here, operations)
+    return converge(name, plan=partial(plan, here), apply=apply, test=__opts__["test"], done=done)
+
+
+def _read(here: Host, luns: list[WantedLun]) -> list[Lun]:
+    return volume.luns(here, _wwids(luns))
 
 
 def _wwids(luns: list[WantedLun]) -> list[str]:
