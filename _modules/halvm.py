@@ -145,8 +145,9 @@ def readiness(document: Document) -> StorageReadiness:
 
     - ``luns``: a LUN that is not seen is missing; a path that is not ``running`` is dead.
     - ``volume``: None until Pacemaker owns the volume, and while a LUN has no living path. ``missing`` counts
-      physical volumes, ``hidden`` says what in the site's lvm.conf hides a group that LVM does not see.
-    - ``mount_point``: ``foreign`` is a device mounted there that is not the volume, ``link`` where a symbolic link leads.
+      physical volumes, ``hidden`` says what in the site's lvm.conf hides a group that does not exist for LVM.
+    - ``mount_point``: ``foreign`` is a device mounted there that is not the volume, ``link`` where a symbolic link
+      leads.
     - ``space``: percent in use of ``/``, ``/var`` and the volume where it is mounted.
     - ``type``: of the volume's filesystem, where it is mounted.
     - ``errors``: how many the volume's mounted ext4 has recorded.
