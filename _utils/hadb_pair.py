@@ -7,7 +7,7 @@ import socket
 import sys
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, ParamSpec, TypeVar, cast
 
 import hadb_remote
 import hadb_watch
@@ -329,8 +329,9 @@ class Pair:
         if not force:
             self.drain()
         say(f"{to} can take over. Moving the database there ...")
-        done: moves_ops.Moved = {}
-        outage = self.outage(lambda: done.update(self._carry(to, by, force)))
+        results: list[moves_ops.Moved] = []
+        outage = self.outage(lambda: results.append(self._carry(to, by, force)))
+        (done,) = results
         self.active, self.passive = to, self.other(to)
         killed = (
             f"the server on {self.passive} did not stop in time and was killed; {to} has recovered from that. "
@@ -352,7 +353,8 @@ class Pair:
                 say(
                     f"Warning: {self.other(to)} does not answer, so a transaction or a backup there may be cut off"
                 )
-            return self.do(moves_ops.move, through)(to, force=force, by=by)
+            # Only a dry run returns anything else.
+            return cast(moves_ops.Moved, self.do(moves_ops.move, through)(to, force=force, by=by))
         except StillRunning:
             raise
         except Silent:

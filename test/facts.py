@@ -13,7 +13,7 @@ GIB = 1024**3
 
 
 # What `pacemaker.takeover` says where db2 could take the database of db1 over.
-READY = {"ready": True, "active": "db1", "node": "db2", "left": [], "obstacles": []}
+READY = {"ready": True, "active": "db1", "node": "db2", "left": [], "obstacles": [], "findings": []}
 
 
 def system(node: str, **other: Any) -> dict[str, Any]:

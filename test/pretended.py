@@ -32,9 +32,11 @@ def formula(roots: Path) -> None:
     ignore = shutil.ignore_patterns("__pycache__")
     for folder in ("_modules", "_output", "_states", "_utils", "_runners", "hadb"):
         shutil.copytree(ROOT / folder, roots / folder, ignore=ignore)
-    shutil.copytree(FAKES, roots, ignore=ignore, dirs_exist_ok=True)
-    for module in (roots / "_modules").glob("corosync*.py"):
-        shutil.copy(FAKES / "_modules/corosync.py", module)
+    shutil.copytree(FAKES / "_states", roots / "_states", ignore=ignore, dirs_exist_ok=True)
+    # Appended, a fake's functions take the place of the operations of the same names.
+    for fake in FAKES.glob("ops/*.py"):
+        real = roots / "_utils/hadb_core/ops" / fake.name
+        real.write_text(real.read_text() + fake.read_text())
     for sls in STEPS:
         file = roots / sls.replace(".", "/")
         file = file / "init.sls" if file.is_dir() else file.with_suffix(".sls")
@@ -89,7 +91,14 @@ def known(node: str, built: bool) -> dict[str, Any]:
         "settings": [],
         "unfit": [],
         "certificates": {},
-        "takeover": {"ready": built, "active": "db1", "node": "db2", "left": [], "obstacles": []},
+        "takeover": {
+            "ready": built,
+            "active": "db1",
+            "node": "db2",
+            "left": [],
+            "obstacles": [],
+            "findings": [],
+        },
         "fenced": {"node": "db2", "at": None},
         "clients": [{"account": "nova", "address": "10.20.0.50", "ok": built, "error": "refused"}],
         "access": [],

@@ -117,7 +117,7 @@ class Master:
         directory = self.place / name
         directory.mkdir()
         kind = "master" if name == "master" else "minion"
-        common = {"root_dir": str(directory), "hadb_pretend": str(self.pretend), "log_level_logfile": "error", "user": "root",
+        common = {"root_dir": str(directory), "grains": {"hadb_pretend": str(self.pretend)}, "log_level_logfile": "error", "user": "root",
                   "pki_dir": str(directory / "pki"), "sock_dir": str(directory / "s"), "cachedir": str(directory / "cache"),
                   "log_file": str(directory / "log"), "pidfile": str(directory / "pid")}  # fmt: skip
         (directory / kind).write_text(yaml.safe_dump({**common, **settings}), encoding="utf-8")

@@ -119,7 +119,7 @@ class Installed:
                 stopped.enter_context(daemon.stopped())
 
     def _with(self, settings: dict[str, Any]) -> dict[str, Any]:
-        return {"hadb_pretend": str(self.pretend), "log_level_logfile": "error", **settings}
+        return {"grains": {"hadb_pretend": str(self.pretend)}, "log_level_logfile": "error", **settings}
 
     def run(self, *argv: str) -> Any:
         """Run ``salt-run``, and return its ``returncode``, ``data`` and ``stderr``."""

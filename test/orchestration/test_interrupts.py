@@ -23,7 +23,7 @@ from documents import load
 from hadb_core.backup.store import settings
 
 _SECONDS = 300
-_LASTING = ("dbbackup", "dbbackup_restore", "dbinstance_online", "pacemaker_adopt", "pacemaker_operate")
+_LASTING = ("dbbackup", "dbinstance", "pacemaker")
 
 
 @pytest.fixture(scope="module")
@@ -31,7 +31,8 @@ def lasting(running: Site) -> Iterator[Site]:
     """The site with functions that last, and with a lock and a VIP of the test's own."""
     roots = running.scratch / "roots"
     held = (Path(__file__).parent / "lasting/held.py").read_text()
-    new = {roots / f"_modules/{name}.py": held for name in _LASTING}
+    modules = [roots / f"_modules/{name}.py" for name in _LASTING]
+    new = {module: module.read_text() + held for module in modules}
     new[roots / "hadb/orch/adopt.sls"] = "the pair is adopted: test.nop\n"
     with_lock = roots / "_utils/hadb_core/backup/store/settings.py"
     new[with_lock] = with_lock.read_text().replace(settings.LOCK, str(running.scratch / "backup.lock"))

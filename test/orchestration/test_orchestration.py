@@ -182,7 +182,7 @@ def test_a_pillar_that_is_given_for_one_run_counts_on_the_nodes_in_that_run(site
 
 @pytest.mark.faults
 def test_a_newer_formula_is_synced_to_the_minions_and_named_where_the_master_is_older(site):
-    module = site.scratch / "roots/_modules/hadb_write.py"
+    module = site.scratch / "roots/_modules/hadb_master.py"
     before = module.read_text()
     module.write_text(before + "# newer\n")
     try:
@@ -191,7 +191,7 @@ def test_a_newer_formula_is_synced_to_the_minions_and_named_where_the_master_is_
             failed_comment(site.orchestrate()[1]),
             site.orchestrate("test=True")[1]["hadb master is ready"]["name"],
         ):
-            assert "hadb_write.py" in told and "`salt-run saltutil.sync_all`" in told
+            assert "hadb_master.py" in told and "`salt-run saltutil.sync_all`" in told
         assert site.run("saltutil.sync_all").returncode == 0
         code, done = site.orchestrate("test=True")
         assert code == 0 and changed(done) >= {"hadb modules are on both nodes"}

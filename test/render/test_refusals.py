@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import importlib
 import inspect
 import json
 import subprocess
@@ -15,7 +17,6 @@ from unittest.mock import MagicMock
 import pytest
 from test_loader import EVERY, LAB
 
-import hadb_salt
 from documents import ROOT, load
 from hadb_core import VERSION
 from hadb_core.errors import Refused
@@ -26,6 +27,11 @@ ON_A_NODE = ("test=True", "pillar={hadb: {nodes: {db1: {}}}}")
 # The first only reports, and the second calls no function; the
 # others hand a failure over to Salt's own `service` states.
 NEVER_REFUSE = {"hadb.node_reported", "pacemaker.secrets_present", "hadb_unit.enabled", "hadb_unit.running"}
+
+OPERATIONS = [
+    importlib.import_module(f"hadb_core.ops.{path.stem}")
+    for path in ROOT.glob("_utils/hadb_core/ops/[a-z]*.py")
+]
 
 # An execution module. It runs inside salt-call, because pytest may have imported hadb_core before Salt.
 PROBE = """
@@ -153,7 +159,13 @@ def test_every_state_returns_a_refusal_as_its_comment(
     monkeypatch.chdir(tmp_path)
     function = states[name]
     functions: dict[str, Any] = defaultdict(lambda: refuse)
-    functions["hadb_unit.well"] = lambda name, running=False: True
+    for operations in OPERATIONS:
+        for one, value in vars(operations).items():
+            if inspect.isfunction(value) and value.__module__ == operations.__name__:
+                monkeypatch.setattr(operations, one, functools.wraps(value)(lambda *_, **__: refuse()))
+    monkeypatch.setattr("hadb_core.ops.units.is_enabled", lambda *_, **__: True)
+    for one in ("hadb_minion.Minion.document", "hadb_minion.Minion.faults", "hadb_jobs.Jobs.send"):
+        monkeypatch.setattr(one, refuse)
     for dunder, value in {"__salt__": functions, "__running__": {"one": {"changes": {"a": 1}}}}.items():
         monkeypatch.setitem(inspect.unwrap(function).__globals__, dunder, value)
     arguments = {one: MagicMock(**{"__contains__.return_value": True}) for one in required(function)}
@@ -169,7 +181,7 @@ def runners(master: Any) -> Any:
 def test_every_runner_returns_a_refusal_with_a_failing_exit_code(
     runners: Any, monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
-    monkeypatch.setattr(hadb_salt, "functions", refuse)
+    monkeypatch.setattr("hadb_remote.master_for", refuse)
     function = runners[name]
     # Without a cluster `hadb.watch` has nothing to refuse, and never ends.
     named = {"cluster"} & inspect.signature(function).parameters.keys()

@@ -17,19 +17,15 @@ HARMLESS = {
     "hadb.collect": {"hours"},
     "hadb.collected": {"offset"},
     "hadb.facts": {"topics"},
-    "hadb.look": {"topics", "code", "queue"},
+    "hadb.look": {"code"},
     "hadb.said": {"days"},
     "hadb.surroundings": {"seconds"},
     "hadb.version": {"code", "refresh"},
-    "hadb_master.facts": {"topics", "quick"},
-    "hadb_master.prepare": {"nodes"},
-    "hadb_unit.well": {"name", "running"},
 }
 # A test here or in test_hadb_look.py shows that each is refused or has no effect.
 GUARDED = {
     "hadb.facts": {"pillar"},
-    "hadb.look": {"questions", "sls", "saltenv", "pillar"},
-    "hadb_master.ask": {"function", "arg", "kwarg", "nodes", "quick"},
+    "hadb.look": {"saltenv", "pillar"},
 }
 
 
@@ -52,12 +48,7 @@ def test_every_argument_that_the_pattern_admits_has_been_judged(node, master) ->
     assert found == {(name, one) for table in (HARMLESS, GUARDED) for name in table for one in table[name]}
 
 
-def test_a_minion_publishes_no_job(node) -> None:
-    with pytest.raises(Exception, match="only on the master"):
-        node.cmd("hadb_master.ask", "test.ping")
-
-
-@pytest.mark.parametrize("function", ["hadb.facts", "hadb.look"])
+@pytest.mark.parametrize("call", [("hadb.facts", []), ("hadb.look",)], ids=["facts", "look"])
 @pytest.mark.parametrize(
     "given",
     [
@@ -68,9 +59,9 @@ def test_a_minion_publishes_no_job(node) -> None:
     ],
     ids=["program", "address", "environment", "beside hadb"],
 )
-def test_a_job_cannot_name_them_by_a_pillar_of_its_own(node, function, given) -> None:
+def test_a_job_cannot_name_them_by_a_pillar_of_its_own(node, call, given) -> None:
     with pytest.raises(Exception, match="may only have hadb:pacemaker"):
-        node.cmd(function, [], pillar=given)
+        node.cmd(*call, pillar=given)
 
 
 def test_the_manuals_acl_admits_the_module_hadb_and_no_other(node, master) -> None:

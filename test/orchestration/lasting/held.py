@@ -1,6 +1,6 @@
 """Functions of a node that change nothing, and last for as long as the test holds them.
 
-The test installs this file in the place of each module whose functions it has, under that module's virtual name.
+The test appends this file to each module whose functions it has.
 """
 
 import time
@@ -14,12 +14,8 @@ from hadb_minion import host
 _SETTLED = {"settled": True, "lacking": []}
 
 
-def __virtual__() -> str:
-    return Path(__file__).stem.partition("_")[0]
-
-
 def _last(name: str, tell: bool = False) -> None:
-    place = Path(__opts__["hadb_pretend"])
+    place = Path(__grains__["hadb_pretend"])
     (place / f"begun {name}").touch()
     while (place / "hold").exists():
         progress.teller(host(globals()), tell)(f"still at the {name}")
@@ -55,7 +51,7 @@ def standby(*_: Any, **__: Any) -> dict[str, Any]:
 
 def drain(*_: Any, **__: Any) -> None:
     """Find no transaction."""
-    if Path(__opts__["hadb_pretend"], "slow drain").exists():
+    if Path(__grains__["hadb_pretend"], "slow drain").exists():
         _last("drain")
 
 

@@ -21,15 +21,7 @@ CALLS: tuple[Call, ...] = (
 AFTER_ALL_FAULTS = "hadb.deploy"
 
 # On the master, by `hadb.check` and `hadb.verify`, which have rows, and by `hadb.orch`.
-BY_THE_RUNNER = (
-    "hadb_master.ask",
-    "hadb_master.code",
-    "hadb_master.facts",
-    "hadb_master.older",
-    "hadb_master.prepare",
-    "hadb.this_run",
-    "hadb.release",
-)
+BY_THE_RUNNER = ("hadb_master.older", "hadb.release")
 
 # What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py, test_sbd.py and test_sites.py.
 BY_OTHER_TESTS = (

@@ -53,8 +53,8 @@ NODE = (
     Call("hadb.faults", PASSIVE, {}, lambda a, k: a == []),
     Call("hadb.version", PASSIVE, {"code": {"modules/hadb.py": "0" * 64, "modules/nowhere.py": "0" * 64}},
          lambda a, k: a["core"] == VERSION and a["stale"] == [] and a["outdated"] == ["modules/hadb.py", "modules/nowhere.py"]),
-    Call("hadb.look", PASSIVE, {"topics": ["cluster"]},
-         lambda a, k: a["corosync.pending"]["impact"] == "none" and a["states"] and a["hadb.facts"]["clients"]),
+    Call("hadb.look", PASSIVE, {},
+         lambda a, k: a["corosync_pending"]["impact"] == "none" and a["states"] and a["facts"]["clients"]),
     State("hadb.node_reported", PASSIVE, {}, lambda a, k: a["comment"] == "This node is part of the cluster"),
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is False),
     Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: set(a) == {*_TOPICS, "digest", "release"}

@@ -6,7 +6,7 @@ from pathlib import Path
 
 def done(name):
     """Do what the test wants of this step on this node: succeed, fail, or take its time; log when it ran."""
-    place, step = Path(__opts__["hadb_pretend"]), f"{__opts__['id']} {name}"
+    place, step = Path(__grains__["hadb_pretend"]), f"{__opts__['id']} {name}"
     if (place / "fail" / step).exists():
         return {"name": name, "result": False, "changes": {}, "comment": "it was told to fail"}
     # What one node configures is there for both.

@@ -1,11 +1,13 @@
 """sbd is as the pillar that it is asked by says. Without SBD the real function too returns only `wwid`."""
 
-from hadb_core.storage import sbd
+from hadb_core.host import remote
+from hadb_core.storage.sbd import wanted as wanted_sbd
 
 
-def status(document):
+@remote("sbd.status")
+def status(host, document):
     """Return a healthy node's answer."""
-    if not (wanted := sbd.wanted(document)):
+    if not (wanted := wanted_sbd(document)):
         return {"wwid": ""}
     header = {"timeout": 20, "msgwait": 40, "slots": list(wanted.nodes)}
     daemon = {"running": True, "corosync": True, "configured": True, "other_device": "", "own_watchdog": ""}

@@ -4,32 +4,32 @@ import json
 import time
 from pathlib import Path
 
-import salt.version
-
+from hadb_core import VERSION
+from hadb_core.host import remote
+from hadb_core.ops import sbd
 from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pillar import document as documents
 from hadb_core.storage import reservation
 
-__virtualname__ = "hadb"
 
-
-def __virtual__():
-    return __virtualname__
-
-
-def facts(topics, pillar=None):
+@remote("hadb.facts")
+def facts(host, topics, pillar=None):
     """Return the topics that were asked for."""
-    with documents.overlaid(__pillar__, pillar):
-        place, settings = Path(__opts__["hadb_pretend"]), __salt__["hadb.document"]()
+    with documents.overlaid(host.pillar, pillar):
+        place, settings = Path(host.grains["hadb_pretend"]), host.document()
     built = any(place.glob("done/* hadb.cluster"))
-    known = json.loads((place / f"{'built' if built else 'blank'}.json").read_text())[__opts__["id"]]
-    known["system"].update(time=time.time(), salt=salt.version.__version__, digest=documents.digest(settings))
-    known |= {"sbd": __salt__["sbd.status"](settings), "offsite": "", "clock": time.time()}
+    known = json.loads((place / f"{'built' if built else 'blank'}.json").read_text())[host.minion_id]
+    known["system"].update(time=time.time(), salt=host.salt_version, digest=documents.digest(settings))
+    known |= {"sbd": sbd.status(host, settings), "offsite": "", "clock": time.time()}
     if "top" in topics:
-        known["top"] = list(__salt__["state.show_top"](queue=False, concurrent=True))
+        known["top"] = host.top_environments()
     if built:
         _follow(known, settings)
-    return {**{topic: known[topic] for topic in topics}, "digest": documents.digest(settings)}
+    return {
+        **{topic: known[topic] for topic in topics},
+        "digest": documents.digest(settings),
+        "release": VERSION,
+    }
 
 
 def _follow(known, settings):
