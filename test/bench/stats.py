@@ -25,11 +25,6 @@ class Summary:
     bound: float
 
     @property
-    def at_least(self) -> float:
-        """The median, or what is known to be less than it."""
-        return self.bound if isinf(self.median) else self.median
-
-    @property
     def text(self) -> str:
         """``3.1 s (2.9-3.4)``."""
         if isinf(self.low):

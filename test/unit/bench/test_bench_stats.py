@@ -23,7 +23,7 @@ def test_outage_that_never_ended_counts_as_longer_than_any() -> None:
     found = summary([3.0, None, 4.0], 60)
     assert found and (found.median, found.high, found.text) == (4.0, inf, "4.0 s (3.0-never)")
     most = summary([None, 3.0, None, None], 60)
-    assert most and most.median == inf and most.at_least == 60 and most.text == ">60 s (3.0-never)"
+    assert most and most.median == inf and most.text == ">60 s (3.0-never)"
     never = summary([None, None], 60)
     assert never and never.text == "never (>60 s)"
     half = summary([3.0, None], 60)
