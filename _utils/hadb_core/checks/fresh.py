@@ -1,11 +1,10 @@
-"""Running all checks at once, by the pillar: for verify, check, planned moves, and each module's ``unfit``."""
+"""Running all checks at once, by the pillar: for verify, check and planned moves."""
 
 from __future__ import annotations
 
 import functools
 import socket
 from collections.abc import Mapping
-from types import ModuleType
 from typing import Any
 
 from hadb_core import files, notices, resources, timeouts
@@ -46,15 +45,12 @@ def findings(
     run_all: RunAll,
     document: Mapping[str, Any],
     pillar: Mapping[str, Any] | None = None,
-    only: ModuleType | None = None,
 ) -> list[ReturnedFinding]:
-    """Return what is wrong with this node, as execution functions do; ``only`` selects the functions of one file."""
+    """Return what is wrong with this node, as execution functions do."""
     here = node(run_all, document, pillar)
     is_active = here.has_volume()
     functions = run.by_function(row for row in table.CHECKS if row.concerns(is_active))
-    if only:
-        functions = {one: rows for one, rows in functions.items() if one.__module__ == only.__name__}
-    elif not is_active:
+    if not is_active:
         functions[_probed] = _OF_PROBES
     found: list[Finding] = []
     for function, rows in functions.items():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import grp
+import inspect
 import json
 import os
 import pwd
@@ -13,6 +14,7 @@ import socket
 import xml.etree.ElementTree as ET
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 
 import pretended
 
@@ -29,6 +31,7 @@ from hadb_core.checks import (
     sbd,
     server,
     storage,
+    table,
 )
 from hadb_core.database import db_apparmor, db_config, db_server
 from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places, watchdog
@@ -189,7 +192,10 @@ class Host:
         return local.line(self.run_all, self._state())
 
     def unfit(self, only=None):
-        return fresh.findings(self.run_all, self.document, PILLAR, only)
+        """Return what the checks find, or ``only`` those of one file."""
+        rows = [row for row in table.CHECKS if not only or inspect.getmodule(row.function) is only]
+        with mock.patch.object(table, "CHECKS", rows):
+            return fresh.findings(self.run_all, self.document, PILLAR)
 
     def facts(self):
         """What both nodes answer the master; the other one is healthy."""
