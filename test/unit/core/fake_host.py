@@ -227,9 +227,9 @@ class Host:
 
     def _document(self):
         made, account = copy.deepcopy(DOCUMENT), pwd.getpwuid(os.getuid())
-        places_of = {"datadir": "dbmnt/mysql", "socket": "s", "pid_file": "pid", "error_log": "log/error.log"}
-        places_of |= {"config_file": "my.cnf", "binary": "bin/mysqld"}
-        made["database"] |= {key: str(self.home / name) for key, name in places_of.items()}
+        by_module = {"datadir": "dbmnt/mysql", "socket": "s", "pid_file": "pid", "error_log": "log/error.log"}
+        by_module |= {"config_file": "my.cnf", "binary": "bin/mysqld"}
+        made["database"] |= {key: str(self.home / name) for key, name in by_module.items()}
         made["database"]["user"] |= {"name": account.pw_name, "uid": account.pw_uid, "gid": account.pw_gid}
         made["database"]["user"]["group"] = grp.getgrgid(account.pw_gid).gr_name
         made["storage"]["filesystem"]["mount_point"] = str(self.home / "dbmnt")
@@ -296,8 +296,8 @@ class Host:
             sockets: {"PTRACE_SCOPE": "ptrace_scope"},
             resources: {"CIB_FILE": "cib.xml"},
         }
-        for table, kind in ((paths, Path), (names, str)):
-            for module, constants in table.items():
+        for by_module, kind in ((paths, Path), (names, str)):
+            for module, constants in by_module.items():
                 for constant, name in constants.items():
                     self.patch.setattr(module, constant, kind(self.home / name))
         # This machine may have a database's programs of its own.
