@@ -419,14 +419,14 @@ class Pair:
 
         return call
 
-    def salt(self, node: str, function: str, /, *arg: Any, **kwarg: Any) -> Any:
+    def salt(self, through: str, function: str, *arg: Any, **kwarg: Any) -> Any:
         """Call one of Salt's own functions on a node. It fails as :meth:`do` does."""
-        answered = self._master.send(function, arg, kwarg, {node: self._minions[node]})
+        answered = self._master.send(function, arg, kwarg, {through: self._minions[through]})
         if answered.failed:
-            why = answered.failed[node]
+            why = answered.failed[through]
             silent = StillRunning if why["error"] == remote.GOES_ON else Silent
             raise (silent if why["silent"] else HadbError)(remote.describe_failures(answered.failed))
-        found = answered.found[node]
+        found = answered.found[through]
         if isinstance(found, dict) and found.get("lacking"):
             raise HadbError(f"{function} has not finished: {'; '.join(found['lacking'])}")
         return found

@@ -24,9 +24,8 @@ from hadb_core.errors import Refused
 SYNC = f"does not have the modules of hadb {VERSION} yet, so nothing was changed: `salt-run hadb.check db1`"
 # A dry run, so that a broken check cannot configure this machine.
 ON_A_NODE = ("test=True", "pillar={hadb: {nodes: {db1: {}}}}")
-# The first only reports, and the second calls no function; the
-# others hand a failure over to Salt's own `service` states.
-NEVER_REFUSE = {"hadb.node_reported", "pacemaker.secrets_present", "hadb_unit.enabled", "hadb_unit.running"}
+# The first only reports; the others hand a failure over to Salt's own `service` states.
+NEVER_REFUSE = {"hadb.node_reported", "hadb_unit.enabled", "hadb_unit.running"}
 
 OPERATIONS = [
     importlib.import_module(f"hadb_core.ops.{path.stem}")
@@ -168,7 +167,9 @@ def test_every_state_returns_a_refusal_as_its_comment(
         monkeypatch.setattr(one, refuse)
     for dunder, value in {"__salt__": functions, "__running__": {"one": {"changes": {"a": 1}}}}.items():
         monkeypatch.setitem(inspect.unwrap(function).__globals__, dunder, value)
-    arguments = {one: MagicMock(**{"__contains__.return_value": True}) for one in required(function)}
+    types = {name: one.annotation for name, one in inspect.signature(function).parameters.items()}
+    anything = MagicMock(**{"__contains__.return_value": True})
+    arguments = {one: {str: "x", int: 54321}.get(types[one], anything) for one in required(function)}
     assert function(**arguments)["result"] is (name in NEVER_REFUSE)
 
 

@@ -13,8 +13,6 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from hadb_core import files, waiting
 from hadb_core.errors import CommandFailed, Refused, Unreadable
 from hadb_core.heartbeat import (
@@ -213,6 +211,9 @@ def _merged_by_netplan(host: Host, ours: str = "") -> Mapping[str, object] | Non
     if result.code or "Command failed" in result.err:
         why = " ".join(result.err.replace(root, "").split())
         raise Refused(f"Netplan does not accept its files: {why}", "correct that; `netplan get` checks it")
+    # Salt brings it; the node's own Python may lack it.
+    import yaml
+
     return yaml.safe_load(result.out)
 
 

@@ -13,6 +13,7 @@ from scenario.lab import Lab
 
 ACTIVE, PASSIVE, MASTER = "active", "passive", "master"
 MODULES, STATES, RUNNERS = "modules", "states", "runners"
+OPERATIONS = "operations"
 
 SCRATCH = "/var/lib/hadb-test"
 # Of the volume that is made on the spare LUN and taken away again.
@@ -44,6 +45,7 @@ class Call:
         What the pillar says besides during this call: ``hadb:fencing:privlvl`` -> value, or what makes it.
     kind
         Whose function it is: execution modules', states' (applied alone, by ``state.single``) or runners'.
+        An operation of ``hadb_core.ops`` is called by the node's own Python, where no healthy cluster's state would.
     """
 
     function: str
@@ -68,6 +70,7 @@ class Call:
 
 
 State = partial(Call, kind=STATES)
+Operation = partial(Call, kind=OPERATIONS)
 Runner = partial(Call, kind=RUNNERS)
 
 
@@ -89,6 +92,7 @@ class Known:
         self.wwid = lab.storage["luns"][0]["wwid"]
         self.vip = lab.addresses[0]
         self.nodes = sorted(lab.nodes)
+        self.cable = lab.pillar["heartbeat"]["interfaces"][1]
 
     def node(self, part: str) -> str:
         """Return the node that plays a part."""
@@ -118,7 +122,7 @@ class Known:
         """What shell scripts of the table know."""
         return {
             "ACTIVE": self.active, "PASSIVE": self.passive, "WWID": self.wwid, "SPARE": SPARE, "VG": VG, "LV": LV,
-            "MNT": MOUNT, "SCRATCH": SCRATCH, "BMC": self.bmc(ACTIVE),
+            "MNT": MOUNT, "SCRATCH": SCRATCH, "CABLE": self.cable, "BMC": self.bmc(ACTIVE),
             "PART": f"/dev/mapper/{SPARE}-part1", "LUN": f"/dev/mapper/{SPARE}",
         }  # fmt: skip
 

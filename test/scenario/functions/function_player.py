@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import json
+import shlex
 import time
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from hadb_core import VERSION
 from hadblab.errors import LabError
 from scenario.formula import pillars
 from scenario.formula.salt_calls import Answer, Salt
-from scenario.functions.function_call import MASTER, RUNNERS, SCRATCH, STATES, Call, Known
+from scenario.functions.function_call import MASTER, OPERATIONS, RUNNERS, SCRATCH, STATES, Call, Known
 from scenario.lab import Lab, document
 from scenario.wait import until
 
@@ -20,6 +23,13 @@ _RUNNER_SECONDS = 300.0
 _WATCH_SECONDS = 60.0
 # The bracket keeps the pattern from finding the shell that looks for it.
 _FIND_WATCH = "pgrep -f '[s]alt-run .*hadb.watch' || true"
+_OPERATE = """
+import importlib, json, sys
+from hadb_core.host import Host
+subject, name = sys.argv[1].split(".")
+operation = getattr(importlib.import_module("hadb_core.ops." + subject), name)
+print(json.dumps(operation(Host(), **json.loads(sys.argv[2]))))
+"""
 
 
 class Player:
@@ -111,6 +121,8 @@ class Player:
         arguments = dict(call.arguments(self.known))
         if call.kind == RUNNERS:
             return Answer(self._watched(call)) if call.function == "hadb.watch" else self._run(call, arguments)
+        if call.kind == OPERATIONS:
+            return self._operate(call, arguments)
         if call.kind == STATES:
             arguments = {"name": call.function, **arguments, "fun": call.function}
             (answer,) = self._salt.call(self.known.node(call.on), [("state.single", arguments)])
@@ -118,6 +130,12 @@ class Player:
             return Answer(next(iter(answer.value.values()))) if isinstance(answer.value, dict) else Answer(answer.value, True)
         (answer,) = self._salt.call(self.known.node(call.on), [(call.function, arguments)])
         return answer
+
+    def _operate(self, call: Call, arguments: Mapping[str, Any]) -> Answer:
+        line = shlex.join(["python3", "-c", _OPERATE, call.function, json.dumps(arguments)])
+        node = self.known.node(call.on)
+        done = self._lab.ask(node, f"cd /usr/lib/hadb/{VERSION} && {line}", check=False, timeout=_SCRIPT_SECONDS)
+        return Answer(done.stderr, True) if done.returncode else Answer(json.loads(done.stdout))
 
     def _run(self, call: Call, arguments: Mapping[str, Any]) -> Answer:
         words = [f"{name}={value}" for name, value in arguments.items()]

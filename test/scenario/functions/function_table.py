@@ -7,13 +7,20 @@ calls. States that the formula applies are named with the SLS and the id that do
 
 from __future__ import annotations
 
-from scenario.functions import functions_cluster, functions_database, functions_node, functions_storage
+from scenario.functions import (
+    functions_cluster,
+    functions_database,
+    functions_node,
+    functions_operations,
+    functions_storage,
+)
 from scenario.functions.function_call import Call
 
 # In this order: later ones may be made from the answers of earlier ones, above all that of `hadb.document`.
 CALLS: tuple[Call, ...] = (
     *functions_node.NODE, *functions_cluster.COROSYNC, *functions_storage.READ, *functions_database.CONTENT,
     *functions_database.BACKUP, *functions_database.INSTANCE, *functions_database.NODE, *functions_node.BMC,
+    *functions_operations.OPERATIONS,
     *functions_cluster.PACEMAKER, *functions_storage.WRITE, *functions_node.RUNNER, *functions_cluster.FENCE,
 )  # fmt: skip
 

@@ -7,6 +7,7 @@ import re
 from scenario.functions.function_call import ACTIVE, PASSIVE, Call, State
 
 _KEY_FILE = "/etc/corosync/authkey"
+_KEY = "hadb:corosync:authkey"
 
 
 def _slower(text: str) -> str:
@@ -28,6 +29,12 @@ COROSYNC = (
     Call("corosync.status", PASSIVE, {}, lambda a, k: a["votes"]["total"] == 2 and len(a["links"]) == 2
          and all(link["peers"][k.active]["connected"] for link in a["links"])),
     Call("corosync.authkey_fingerprint", PASSIVE, {}, lambda a, k: len(a) == 64),
+    State("corosync.authkey_present", PASSIVE, {}, lambda a, k: a["result"] is True and bool(a["changes"]),
+          before=f"chmod 0644 {_KEY_FILE}", shows=f"[ $(stat -c %a-%U {_KEY_FILE}) = 400-root ]"),
+    State("corosync.authkey_present", PASSIVE, {}, lambda a, k: a["result"] is True and bool(a["changes"]),
+          pillar=lambda k: {_KEY: k.corosync_key()},
+          before=f"mv {_KEY_FILE} {_KEY_FILE}.kept", shows=f"cmp {_KEY_FILE} {_KEY_FILE}.kept",
+          undo=f"mv -f {_KEY_FILE}.kept {_KEY_FILE}"),
     Call("corosync.minion_public_key", PASSIVE, {}, lambda a, k: a.startswith("-----BEGIN PUBLIC KEY-----")),
     Call("corosync.render", PASSIVE, lambda k: {"items": k.answers["corosync.parse"]},
          lambda a, k: a == k.answers["corosync.configuration"]),

@@ -14,6 +14,7 @@ from scenario.functions.function_call import (
     ACTIVE,
     MASTER,
     MODULES,
+    OPERATIONS,
     PASSIVE,
     RUNNERS,
     SPARE,
@@ -34,7 +35,7 @@ from scenario.lab import Lab
 from hadblab import topology_file
 
 ROOT = Path(__file__).resolve().parents[3]
-FOLDERS = {MODULES: "_modules", STATES: "_states", RUNNERS: "_runners"}
+FOLDERS = {MODULES: "_modules", STATES: "_states", RUNNERS: "_runners", OPERATIONS: "_utils/hadb_core/ops"}
 
 
 def public(kind: str) -> dict[str, ast.arguments]:
@@ -67,7 +68,7 @@ _ANSWERS = {
 }
 
 
-@pytest.mark.parametrize("kind", FOLDERS)
+@pytest.mark.parametrize("kind", [MODULES, STATES, RUNNERS])
 def test_every_public_function_is_called_for_real(kind: str) -> None:
     called = {call.function for call in CALLS if call.kind == kind}
     if kind == STATES:
@@ -89,7 +90,7 @@ def test_a_row_calls_its_function_as_it_can_be_called(call: Call) -> None:
     accepted = PUBLIC[call.kind][call.function]
     names = [one.arg for one in (*accepted.args, *accepted.kwonlyargs)]
     required = set(names[: len(accepted.args) - len(accepted.defaults)])
-    given = set(call.arguments(known())) | ({"name"} if call.kind == STATES else set())
+    given = set(call.arguments(known())) | {STATES: {"name"}, OPERATIONS: {"host"}}.get(call.kind, set())
     assert given - set(names) == set(), "unknown arguments"
     assert required - given == set(), "missing arguments"
 
