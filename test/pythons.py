@@ -27,7 +27,7 @@ warnings.simplefilter("error")
 root = pathlib.Path(sys.argv[1])
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(root / "_utils"))
-beside_salt = {"salt", "cryptography", "hadb_salt", "hadb_clusters", "hadb_interrupts", "hadb_pair", "hadb_upgrade", "hadb_watch"}
+beside_salt = {"salt", "cryptography", "yaml", *(path.stem for path in root.glob("_utils/*.py"))}
 files = [path for folder in ("_utils", "_modules", "_states", "_runners") for path in sorted((root / folder).rglob("*.py"))]
 wanted, skipped = set(), set()
 for path in files:
@@ -44,7 +44,12 @@ for path in files:
     if "hadb_core" in path.parts:
         (skipped if needs_more else wanted).add(".".join(path.relative_to(root / "_utils").with_suffix("").parts))
 for name in sorted(wanted - skipped):
-    importlib.import_module(name)
+    try:
+        importlib.import_module(name)
+    except ModuleNotFoundError as error:
+        # Operations run inside Salt.
+        if not (name.startswith("hadb_core.ops.") and error.name in beside_salt):
+            raise
 print("%d.%d: %d files compiled, %d modules imported" % (*sys.version_info[:2], len(files), len(wanted - skipped)))
 """
 

@@ -96,9 +96,9 @@ def _attempt(run_all: RunAll, argv: list[str], **how: Any) -> tuple[Mapping[str,
         return None, error.strerror or "the system does not say why"
 
 
-def find(program: str) -> str | None:
-    """Return the path of a program, None where it is not installed."""
-    return shutil.which(program, path=_search_path())
+def find(program: str, system_only: bool = False) -> str | None:
+    """Return the path of a program, None where it is not installed. ``system_only`` ignores the caller's ``PATH``."""
+    return shutil.which(program, path=os.pathsep.join(_SYSTEM_FOLDERS) if system_only else _search_path())
 
 
 def _search_path() -> str:

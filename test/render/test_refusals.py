@@ -31,6 +31,13 @@ OPERATIONS = [
     importlib.import_module(f"hadb_core.ops.{path.stem}")
     for path in ROOT.glob("_utils/hadb_core/ops/[a-z]*.py")
 ]
+OTHER_READERS = (
+    "hadb_minion.Minion.document",
+    "hadb_minion.Minion.faults",
+    "hadb_jobs.Jobs.send",
+    "hadb_core.effects.places.apparmor",
+    "hadb_core.effects.server_paths.entries",
+)
 
 # An execution module. It runs inside salt-call, because pytest may have imported hadb_core before Salt.
 PROBE = """
@@ -163,7 +170,7 @@ def test_every_state_returns_a_refusal_as_its_comment(
             if inspect.isfunction(value) and value.__module__ == operations.__name__:
                 monkeypatch.setattr(operations, one, functools.wraps(value)(lambda *_, **__: refuse()))
     monkeypatch.setattr("hadb_core.ops.units.is_enabled", lambda *_, **__: True)
-    for one in ("hadb_minion.Minion.document", "hadb_minion.Minion.faults", "hadb_jobs.Jobs.send"):
+    for one in OTHER_READERS:
         monkeypatch.setattr(one, refuse)
     for dunder, value in {"__salt__": functions, "__running__": {"one": {"changes": {"a": 1}}}}.items():
         monkeypatch.setitem(inspect.unwrap(function).__globals__, dunder, value)

@@ -23,7 +23,8 @@ class RootRefused(Refused):
 
 def which(names: Sequence[str]) -> str:
     """Return the path of the first of these programs that is installed, ``""`` if none is."""
-    return next((found for name in names if (found := process.find(name))), "")
+    # Another release on somebody's PATH must not touch the data.
+    return next((found for name in names if (found := process.find(name, system_only=True))), "")
 
 
 def program() -> str:

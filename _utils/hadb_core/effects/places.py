@@ -90,7 +90,9 @@ def server_program(binary: str) -> str:
     return next((name for name in names if process.find(name)), "")
 
 
-def apparmor(flavour: str, kernel: Path = KERNEL, binary: str = "/usr/sbin/mysqld") -> db_apparmor.Confinement:
+def apparmor(
+    flavour: str, kernel: Path = KERNEL, binary: str = "/usr/sbin/mysqld"
+) -> db_apparmor.Confinement:
     """Return what AppArmor has for the server's program."""
     program = Path(server_program(binary) or binary).resolve()
     directory = Path(db_apparmor.DIRECTORY)

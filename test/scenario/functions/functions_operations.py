@@ -6,7 +6,9 @@ from scenario.functions.function_call import PASSIVE, SCRATCH, Operation
 
 _PROFILE = "/etc/apparmor.d/hadb-test"
 # Beside the cables of the cluster: a bond over nothing.
-_BOND = "modprobe bonding max_bonds=0; ip link add hadbbond type bond mode active-backup; ip link add hadbdummy type dummy"
+_BOND = """modprobe bonding max_bonds=0
+ip link add hadbbond type bond mode active-backup
+ip link add hadbdummy type dummy"""
 _LINKED = 'wait_for "! corosync-cfgtool -s | grep -q disconnected"'
 
 OPERATIONS = (

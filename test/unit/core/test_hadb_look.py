@@ -140,4 +140,7 @@ def test_a_node_whose_function_takes_other_arguments_is_brought_up_to_date_too()
     master.answers["hadb_look"]["db2"] = {"ret": said, "retcode": 1}
     found = work_found(master)
     assert found["result"] and found["changes"]
-    assert found["comment"] == "Not yet done: db2: Passed invalid arguments to hadb.look: look() missing 'topics'"
+    assert (
+        found["comment"]
+        == "Not yet done: db2: Passed invalid arguments to hadb.look: look() missing 'topics'"
+    )

@@ -30,7 +30,10 @@ BROKEN = {
 def topics(facts):
     """Return facts without what says by which code and pillar they were read."""
     stamps = ("release", "digest")
-    return {node: {key: value for key, value in known.items() if key not in stamps} for node, known in facts.items()}
+    return {
+        node: {key: value for key, value in known.items() if key not in stamps}
+        for node, known in facts.items()
+    }
 
 
 def test_what_one_node_cannot_tell_is_no_matter_of_the_other():
@@ -237,7 +240,9 @@ def test_modules_that_are_on_both_minions_are_no_news_and_their_pillar_is_the_pr
 @pytest.mark.parametrize("answer", [OTHER, MISSING])
 def test_one_minion_that_has_other_modules_or_cannot_tell_makes_both_sync(answer):
     master = FakeMaster(**synced(answer, modules={"db1": [], "db2": ["modules.hadb"]}))
-    assert master.master.prepare() == hadb_remote.Synced({"db2 modules": {"old": None, "new": ["modules.hadb"]}})
+    assert master.master.prepare() == hadb_remote.Synced(
+        {"db2 modules": {"old": None, "new": ["modules.hadb"]}}
+    )
     assert master.questions == ["hadb.version", *SYNC, "hadb.version"]
 
 
@@ -289,9 +294,7 @@ def test_a_minion_that_falls_silent_at_the_sync_is_named():
     assert told.startswith("db2, minion: ")
 
 
-@pytest.mark.parametrize(
-    "version", [{**GOOD, "core": "0.0.9"}, {**GOOD, "stale": ["hadb_core.plan"]}]
-)
+@pytest.mark.parametrize("version", [{**GOOD, "core": "0.0.9"}, {**GOOD, "stale": ["hadb_core.plan"]}])
 def test_a_minion_with_older_code_in_memory_is_named_with_what_to_do(version):
     (told,) = FakeMaster(**synced(after=version)).master.prepare().findings
     assert told.startswith("db2, minion: ") and "`systemctl restart salt-minion`" in told

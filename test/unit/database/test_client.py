@@ -17,8 +17,7 @@ from refusal import refused
 @pytest.fixture
 def install(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[[str], str]:
     """Return a function that installs a program in the only directory that is looked into."""
-    monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr("hadb_core.process._SYSTEM_FOLDERS", ())
+    monkeypatch.setattr("hadb_core.process._SYSTEM_FOLDERS", (str(tmp_path),))
 
     def make(name: str) -> str:
         (tmp_path / name).write_text("")
