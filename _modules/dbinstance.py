@@ -36,7 +36,7 @@ def ping(socket: str = server.SOCKET, datadir: str = "") -> bool:
 
 
 def health(socket: str = server.SOCKET) -> db_facts.Health:
-    """Return ``{"ok": bool, "error": text, "version": ..., "upgrade_due": bool, "full": text, ...}`` of the local server.
+    """Return ``{"ok": bool, "error": text, "version": ..., "upgrade_due": bool, "full": text, ...}`` of the server.
 
     ``upgrade_due``: the system tables are of an older MariaDB; run ``dbinstance.upgrade`` on this node. ``full``: what
     the server's log says of a full disk in the last ten minutes, so that clients cannot write; ``""`` if nothing.

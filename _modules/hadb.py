@@ -83,7 +83,7 @@ def interfaces() -> dict[str, str]:
 
 def service_settings() -> dict[str, Any]:
     """
-    Return the settings of hadb's services on this node, as ``state.apply hadb`` writes them to ``/etc/hadb/monitor.json``.
+    Return the settings of hadb's services on this node, which ``state.apply hadb`` keeps in ``/etc/hadb/monitor.json``.
 
     CLI Example:
 

@@ -64,8 +64,8 @@ def units_masked(name: str, units: list[str] | None = None) -> StateResult:
     units
         Units; those of MariaDB's and MySQL's packages unless given. They need not exist yet.
 
-    **Safety**: a server that runs under one of them is not stopped; the state fails and says how. It also fails where Pacemaker
-    starts the database by one of them; ``hadb.adopt`` takes such a pair over.
+    **Safety**: a server that runs under one of them is not stopped; the state fails and says how. It also fails
+    where Pacemaker starts the database by one of them; ``hadb.adopt`` takes such a pair over.
 
     .. code-block:: yaml
 

@@ -13,11 +13,11 @@ ROOT = Path(__file__).resolve().parent.parent
 _BUILD_SECONDS = 600
 
 
-def build_wheel(folder: Path, python: str | Path = sys.executable) -> Path:
-    """Build this checkout's wheel in ``folder`` and return its path. Needs a package index."""
+def build_wheel(folder: Path, python: str | Path = sys.executable, root: Path = ROOT) -> Path:
+    """Build a checkout's wheel in ``folder`` and return its path. Needs a package index."""
     # From a copy, because setuptools leaves its work beside the source.
     ignored = shutil.ignore_patterns(".*", "__pycache__", "*.egg-info", "build", "test", "docs")
-    source = shutil.copytree(ROOT, folder / "source", ignore=ignored)
+    source = shutil.copytree(root, folder / "source", ignore=ignored)
     pip = [str(python), "-m", "pip", "wheel", "--quiet", "--no-deps"]
     subprocess.run([*pip, "--wheel-dir", str(folder), str(source)], check=True, timeout=_BUILD_SECONDS)
     (wheel,) = folder.glob("*.whl")

@@ -119,7 +119,8 @@ def salt_factories_config(scratch) -> dict[str, Any]:
 @pytest.fixture(scope="session")
 def running(scratch, salt_factories) -> Iterator[Site]:
     site = Site(scratch)
-    common = {"grains": {"hadb_pretend": str(site.pretend)}, "file_ignore_glob": ["*.pyc"], "log_level_logfile": "error"}
+    grains = {"hadb_pretend": str(site.pretend)}
+    common = {"grains": grains, "file_ignore_glob": ["*.pyc"], "log_level_logfile": "error"}
     site.master = salt_factories.salt_master_daemon(
         "master",
         overrides={**common, "interface": "127.0.0.1", "auto_accept": True, "worker_threads": 4, "timeout": ANSWER,

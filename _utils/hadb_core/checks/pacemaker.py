@@ -60,7 +60,7 @@ def failover(node: Node) -> Iterator[Finding]:
     state = cluster.state(node.run_all, root, why_stopped)
     if not state["running"]:
         raise HadbError(state["reason"])
-    if not state["nodes"].get(node.name, {}).get("pending"):
+    if not (node.name in state["nodes"] and state["nodes"][node.name]["pending"]):
         foreseen = simulate(node.run_all, root, state, node.name, resources.GROUP)
         yield from foreseen.obstacles if foreseen.active not in ("", node.name) else ()
 

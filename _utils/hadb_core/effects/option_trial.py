@@ -49,7 +49,7 @@ def faults(
     start: bool = False,
     knows_zones: bool = True,
 ) -> list[str]:
-    """Return why a server would not start with an option file, or not heed a new value; see ``ops.server_trial.faults``.
+    """Return why a server would not start with an option file, or not heed a new value; see ``server_trial.faults``.
 
     keys
         The pillar's spelling of each setting.

@@ -1,4 +1,4 @@
-"""Making the database instance on the shared volume, and the temporary server that fills it before a cluster runs it."""
+"""Making the database instance on the shared volume, and the temporary server that serves it before a cluster does."""
 
 from __future__ import annotations
 

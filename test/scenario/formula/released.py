@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from io import BytesIO
 from pathlib import Path
@@ -43,9 +43,9 @@ class NotThereError(Exception):
     """This clone does not have the release."""
 
 
-def unpack(folder: Path, commit: str, checkout: Path = CHECKOUT) -> Path:
+def unpack(folder: Path, commit: str, checkout: Path = CHECKOUT, trees: Sequence[str] = _TREES) -> Path:
     """Put the formula of a release into a folder and return it. Raises NotThereError, as in a shallow clone."""
-    argv = ["git", "-C", str(checkout), "archive", commit, "--", *_TREES]
+    argv = ["git", "-C", str(checkout), "archive", commit, "--", *trees]
     done = run(argv, capture_output=True, check=False)
     if done.returncode:
         raise NotThereError(f"commit {commit} is not in this clone; fetch it with `git fetch --unshallow`")

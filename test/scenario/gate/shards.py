@@ -155,6 +155,7 @@ SHARDS = (
     _built("sbd-faults", _in("sbd"), (*_SBD_ADDED, *_SBD_DRILLED)),
     _built("devices", (*_SBD_DRILLED, *_in("devices"))),
     _built("functions", (*_in("functions"), *_in("reactor"), *_in("monitoring"))),
+    _built("other-code", _in("other_code")),
     _built("nova", (*_in("nova"), *_in("nova_api"))),
     _built("cloud", _in("cloud"), _NOVAS_PASSWORD),
     _built("accounts", (*_NOVAS_PASSWORD, *_in("kolla"))),

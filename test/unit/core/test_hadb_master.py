@@ -17,7 +17,7 @@ from hadb_core.errors import Refused
 from hadb_core.orch import preflight, remote
 from hadb_core.pillar.document import digest
 from refusal import refused
-from support import load, own_clock
+from support import own_clock
 
 SYNC = ["state.show_top", *(f"saltutil.sync_{kind}" for kind in KINDS)]
 MISSING = {"ret": "'hadb.facts' is not available.", "retcode": 254}
