@@ -27,7 +27,7 @@ warnings.simplefilter("error")
 root = pathlib.Path(sys.argv[1])
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(root / "_utils"))
-beside_salt = {"salt", "cryptography", "yaml", *(path.stem for path in root.glob("_utils/*.py"))}
+beside_salt = {"salt", "cryptography", "yaml", "typing_extensions", *(path.stem for path in root.glob("_utils/*.py"))}
 files = [path for folder in ("_utils", "_modules", "_states", "_runners") for path in sorted((root / folder).rglob("*.py"))]
 wanted, skipped = set(), set()
 for path in files:

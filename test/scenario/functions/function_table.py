@@ -58,6 +58,8 @@ BY_THE_FORMULA: dict[str, tuple[str, str]] = {
     "hadb.changes_kept": ("hadb.verify.node", "hadb changes outlive a power cut"),
     "hadb.code_installed": ("hadb.package.code", "hadb code is installed"),
     "hadb.modules_synced": ("hadb.orch", "hadb modules are on both nodes"),
+    "hadb.node_reported": ("hadb.verify.node", "hadb node is described"),
+    "hadb.packages_whole": ("hadb.package", "hadb packages are whole"),
     "hadb.pillar_valid": ("hadb.pillar", "hadb pillar is valid"),
     "hadb.preflight_passed": ("hadb.orch", "hadb preflight has passed"),
     "hadb.proven": ("hadb.orch", "hadb both nodes are online"),

@@ -147,7 +147,7 @@ def test_a_node_that_cannot_take_over_is_refused_before_anything_stops(operator:
 
 
 def test_what_only_verify_has_found_yet_refuses_a_move_too(operator: Operator) -> None:
-    older = {"found": "the database server is 10.11, but the data is of 11.8", "remedy": "upgrade it"}
+    older = {"code": "server-older", "found": "the server is 10.11, the data of 11.8", "remedy": "upgrade it"}
     operator.nodes.answers["hadb_facts"]["db2"]["unfit"] = [{**older, "warning": True}]
     assert "result" in operator.runner.switchover(test=True)
     operator.nodes.answers["hadb_facts"]["db2"]["unfit"] = [older]
