@@ -35,18 +35,30 @@ def validate(config: Any) -> tuple[bool, str]:
 
 def beacon(config: Sequence[Mapping[str, Any]]) -> list[dict[str, str]]:
     """Return the line if it is another one. One node speaks for the cluster; one that sees no cluster speaks for itself."""
-    # Salt gives beacons no way to what was synced after the minion has started.
-    sys.path.extend(folder for folder in __opts__["utils_dirs"] if folder not in sys.path)
-    from hadb_core.host import Host
-    from hadb_core.ops import cib, readiness
-
-    line = readiness.headline(Host())
+    line, speaker = _look()
     told = _known.setdefault("told", line if line.startswith("OK:") else "")
     seen, _known["seen"] = _known.get("seen"), line
     if line == told:
         return []
-    speaks = cib.status(Host())["cluster"]["dc"] in ("", socket.gethostname())
+    speaks = speaker in ("", socket.gethostname())
     # Whoever only listens waits for a second look: the node that had to tell it may have been lost.
     if speaks or line == seen:
         _known["told"] = line
     return [{"cluster": line}] if speaks else []
+
+
+def _look() -> tuple[str, str]:
+    """Return the status line, and the node that speaks for the cluster, ``""`` where none is known."""
+    # Salt gives beacons no way to what was synced after the minion has started.
+    sys.path.extend(folder for folder in __opts__["utils_dirs"] if folder not in sys.path)
+    # Only what the previous release has too: a minion keeps that core in memory after an upgrade, and this file after
+    # a rollback.
+    from hadb_core import errors, process
+    from hadb_core.effects import cluster
+    from hadb_core.status import local
+
+    try:
+        state = cluster.state(process.directly, *cluster.last_cib(process.directly))
+        return local.line(process.directly, state), state["cluster"]["dc"]
+    except errors.HadbError as error:
+        return " ".join(["UNKNOWN:", *str(error).split()]), ""

@@ -13,7 +13,7 @@ import datetime
 import functools
 import time
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import hadb_clusters
 import hadb_remote
@@ -27,6 +27,8 @@ from hadb_core.findings import (
     DOWN,
     ERROR,
     MINION,
+    MODULES,
+    SILENT,
     WARNING,
     Finding,
     absent,
@@ -35,11 +37,18 @@ from hadb_core.findings import (
     report,
     unfenceable,
 )
+from hadb_core.ops import readiness
 from hadb_core.orch import neighbours, preflight, progress, proofs, rehearsal, remote, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing
+from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import account_faults
 from hadb_core.pillar import document as documents
+from hadb_core.settings import Document
 from hadb_core.status import headline, standstill
+
+# Only the type: the operation brings all others with it, which `status` has no time to import.
+if TYPE_CHECKING:
+    from hadb_core.ops.facts import Facts
 
 __virtualname__ = "hadb"
 
@@ -149,7 +158,7 @@ def _status(cluster: str | None) -> dict[str, Any]:
     # Only hadb's own agent leaves a note of when it has switched a node off.
     remembered = ["fenced"] if cib_fencing.gives_head_start(settings) else []
     offsite = ["offsite"] if "offsite" in settings.get("backup", {}) else []
-    facts = master.facts(["cluster", "takeover", *remembered, *offsite], quick=True)
+    facts = master.facts(["cluster", "takeover", *remembered, *offsite], quick=True, upgrades=False)
     views = {
         node: known["cluster"]
         for node, known in facts.items()
@@ -160,7 +169,7 @@ def _status(cluster: str | None) -> dict[str, Any]:
     with_other_code = {
         node: minion for node, minion in documents.minion_ids(settings).items() if has_other_code(facts[node])
     }
-    lines = master.headlines(with_other_code).found if with_other_code and not best else {}
+    lines = _lines(master, with_other_code).found if with_other_code and not best else {}
     if lines:
         return _status_by_line(min(lines.values(), key=headline.badness), absent(settings["nodes"], facts))
     where = standstill.where(best, resources.SERVER)
@@ -177,7 +186,7 @@ def _status(cluster: str | None) -> dict[str, Any]:
     untold = [f"{one.node}: {one.found}" for one in absent(settings["nodes"], facts) if views and not best]
     why = [*untold, *waits, *holds]
     seen = (best, where, foreseen, why, bmc)
-    summary = headline.line(*seen)
+    summary = headline.with_other_code(headline.line(*seen), list(with_other_code))
     # Salt prints the keys by the alphabet, so the first one has to be called so.
     found = {
         "cluster": summary,
@@ -203,8 +212,14 @@ def _status(cluster: str | None) -> dict[str, Any]:
     return _failed(found, code) if code else found
 
 
+def _lines(master: hadb_remote.Master, nodes: Mapping[str, str]) -> remote.Answers[str]:
+    """Return the status line as each node has it."""
+    return master.ask_any_release(readiness.headline, nodes, quick=True)()
+
+
 def _status_by_line(line: str, untold: Sequence[Finding]) -> dict[str, Any]:
     """Return the status as a node itself has it, and why the nodes tell no more."""
+    line = headline.with_other_code(line, [one.node for one in untold if one.code == MODULES])
     found = {
         "cluster": line,
         "nodes": {one.node: f"{one.found}: {one.remedy}" for one in untold},
@@ -320,9 +335,7 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     return _reported("hadb.check", result, takeover.with_own_codes(found, facts), others)
 
 
-def _of_neighbours(
-    master: hadb_remote.Master, document: Mapping[str, Any], tops: Mapping[str, Any]
-) -> list[str]:
+def _of_neighbours(master: hadb_remote.Master, document: Document, tops: Mapping[str, Any]) -> list[str]:
     """Return what the site's other use of Salt does to this cluster. ``tops`` is each node's topic ``top``."""
     minions = documents.minion_ids(document)
     environment = master.run_options().get("saltenv", "base")
@@ -334,11 +347,12 @@ def _of_neighbours(
 
 
 def _of_running_cluster(
-    master: hadb_remote.Master, facts: Mapping[str, Any]
+    master: hadb_remote.Master, facts: Mapping[str, "Facts"]
 ) -> tuple[list[Finding], list[Finding]]:
     """Return the outages and the other findings of the table's checks. Blank nodes, which would fail most, have none."""
     # The server's paths are in force once Pacemaker manages it.
-    is_built = any(known.get("system", {}).get("paths") for known in facts.values())
+    systems = [known["system"] for known in facts.values() if "system" in known]
+    is_built = any(system["paths"] for system in systems if not is_error(system))
     checked = master.facts(["takeover", "unfit", "access"]) if is_built else {}
     others = [
         *proofs.of_access(checked, warning=False),
@@ -361,7 +375,7 @@ def _failed(result: dict[str, Any], code: int = 1) -> dict[str, Any]:
     return hadb_salt.failed(__context__, result, code)
 
 
-def _silent_device(master: hadb_remote.Master, settings: Mapping[str, Any]) -> list[Finding]:
+def _silent_device(master: hadb_remote.Master, settings: Document) -> list[Finding]:
     """Return why the minion that is to run the quorum device does not answer."""
     minion = settings["corosync"].get("quorum_device", {}).get("minion")
     if not minion:
@@ -370,15 +384,15 @@ def _silent_device(master: hadb_remote.Master, settings: Mapping[str, Any]) -> l
     return [Finding(name, MINION, "", why["error"], why["remedy"]) for name, why in failed.items()]
 
 
-def _bmc(master: hadb_remote.Master, settings: Mapping[str, Any], node: str) -> str:
+def _bmc(master: hadb_remote.Master, settings: Document, node: str) -> str:
     """Return why the other node cannot fence this one, as its BMC says it, ``""`` when nobody knows."""
     peer = documents.peer_of(settings, node)
-    known: Mapping[str, Any] = master.facts(["bmc"], quick=True)[peer].get("bmc", {})
+    known: Mapping[str, Any] = master.facts(["bmc"], quick=True, upgrades=False)[peer].get("bmc", {})
     return next((f"{one.found}; {one.remedy}" for one in unfenceable(peer, node, known)), "")
 
 
 def _outdated(
-    master: hadb_remote.Master, views: Mapping[str, Any], best: Mapping[str, Any]
+    master: hadb_remote.Master, views: Mapping[str, ClusterStatus], best: Mapping[str, Any]
 ) -> Finding | None:
     """Return that a node which answers is too old to join the cluster."""
     outside = [
@@ -388,7 +402,7 @@ def _outdated(
     ]
     if not outside:
         return None
-    told = master.facts(["feature_set"], quick=True)
+    told = master.facts(["feature_set"], quick=True, upgrades=False)
     return standstill.outdated(outside[0], {node: known.get("feature_set") for node, known in told.items()})
 
 
@@ -404,7 +418,7 @@ def _minions(master: hadb_remote.Master) -> Collection[str]:
 def _all(master: hadb_remote.Master, clusters: Mapping[frozenset[str], str]) -> dict[str, Any]:
     """Return one line for each cluster, the worst first; all minions are asked at the same time."""
     minions = {minion: minion for ids in clusters for minion in sorted(ids)}
-    answered = master.headlines(minions)
+    answered = _lines(master, minions)
     found = answered.found
     lines = []
     for ids, label in clusters.items():
@@ -419,9 +433,10 @@ def _all(master: hadb_remote.Master, clusters: Mapping[frozenset[str], str]) -> 
     return _failed(listed, code) if code else listed
 
 
-def _node_status(node: str, facts: Mapping[str, Any], best: Mapping[str, Any] | None) -> str:
+def _node_status(node: str, facts: Mapping[str, "Facts"], best: Mapping[str, Any] | None) -> str:
     away = absent([node], facts)
-    if away and not has_other_code(facts[node]) and best and best["nodes"].get(node, {}).get("online"):
+    is_silent = away and facts[node]["minion"].get("code") == SILENT
+    if is_silent and best and best["nodes"].get(node, {}).get("online"):
         return f"{away[0].found}, but it is online in the cluster: `df -h /var; systemctl status salt-minion` there"
     if away:
         return f"{away[0].found}: {away[0].remedy}"

@@ -355,7 +355,7 @@ def _until(until: object) -> str:
         return ""
     if isinstance(goal, str) or timelines.AS_IN_BINLOGS.fullmatch(str(until).strip()):
         return str(until).strip()
-    return "now" if goal == recovery.LATEST else timelines.told(goal)
+    return "now" if goal == recovery.LATEST else timelines.format_time(goal)
 
 
 @contextlib.contextmanager
@@ -397,12 +397,15 @@ def _replayed(done: recovery.Report, until: object) -> str:
         return ""
     replaying = f", replaying {'incomplete ' if done.get('incomplete') else ''}binlogs"
     if done.get("stops_early"):
-        return f"{replaying} up to {timelines.told(done['through'])}, where the unfinished restore began"
+        return (
+            f"{replaying} up to {timelines.format_time(done['through'])}, where the unfinished restore began"
+        )
     if isinstance(goal, str):
-        return f"{replaying} through commit {goal} of {timelines.told(done['through'])}"
+        return f"{replaying} through commit {goal} of {timelines.format_time(done['through'])}"
     moment = done["through"] if timelines.AS_IN_BINLOGS.fullmatch(str(until).strip()) else goal
     end = ", the last commit" if done["latest"] else ", where the archive ends"
-    return f"{replaying} up to {timelines.told(min(moment, done['through']))}{end if done['through'] < moment else ''}"
+    reached = timelines.format_time(min(moment, done["through"]))
+    return f"{replaying} up to {reached}{end if done['through'] < moment else ''}"
 
 
 def _catalogs(pair: Pair, node: str) -> tuple[backups.Catalog, backups.Catalog]:
@@ -431,7 +434,8 @@ def _refuse_lesser(pair: Pair, node: str, moment: float) -> None:
     )
     if there > here:
         raise Refused(
-            f"the archive on {peer} reaches {timelines.told(there)}; that on {node}, which has the volume, does not",
+            f"the archive on {peer} reaches {timelines.format_time(there)}; "
+            f"that on {node}, which has the volume, does not",
             f"`crm node standby {node}` gives {peer} the volume; restore then, and end with `crm node online {node}`",
         )
 

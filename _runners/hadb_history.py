@@ -95,7 +95,7 @@ def why(number: int = 0, cluster: str | None = None, days: float = 7, picture: s
 
 def _incidents(cluster: str | None, days: float) -> tuple[list[Incident], dict[str, Any]]:
     """Return what happened, and which node could not be asked."""
-    answered = hadb_remote.master_for(__opts__, cluster).ask(history_ops.log_lines)(days)
+    answered = hadb_remote.master_for(__opts__, cluster).ask_any_release(history_ops.log_lines)(days)
     if not answered.found:
         raise HadbError(remote.describe_failures(answered.failed))
     lines = [

@@ -51,7 +51,7 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
         raise Refused(f"{path} is there already", "name another one")
     hadb_salt.refuse_unwritable(path, f"salt-run hadb.report /var/tmp/{Path(name).name}")
     master = hadb_remote.master_for(__opts__, cluster)
-    answered = master.ask(support_data.collect)(int(hours))
+    answered = master.ask_any_release(support_data.collect)(int(hours))
     if not answered.found:
         raise HadbError(remote.describe_failures(answered.failed))
     silent = {node: why["error"] for node, why in answered.failed.items()}
@@ -70,7 +70,7 @@ def _fetched(master: hadb_remote.Master, node: str, size: int) -> bytes:
     minion = {node: master.nodes()[node]}
     data = b""
     while len(data) < size:
-        answered = master.ask(support_data.read_part, minion)(len(data))
+        answered = master.ask_any_release(support_data.read_part, minion)(len(data))
         part = base64.b64decode(answered.found.get(node, ""))
         if not part:
             raise HadbError(

@@ -4,15 +4,18 @@
 orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 """
 
+from pathlib import Path
+from typing import Any, cast
+
 from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
-from hadb_core.ops import cib_adoption, existing_cluster, system
+from hadb_core.ops import cib_adoption, corosync, corosync_key, existing_cluster, facts, system
 from hadb_core.ops import node as node_ops
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
-from hadb_core.outcome import carry_out, converge
+from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
@@ -30,15 +33,15 @@ _UNTOUCHED = "Nothing was touched."
 _MEANWHILE = "\nAccounts and passwords need only the active node: `salt-run hadb.accounts apply=True`"
 
 
-def __virtual__():
+def __virtual__() -> str:
     return __virtualname__
 
 
-def _ret(name, result, comment, changes=None):
+def _ret(name: str, result: bool | None, comment: str, changes: dict[str, Any] | None = None) -> StateResult:
     return {"name": name, "result": result, "comment": comment, "changes": changes or {}}
 
 
-def pillar_valid(name):
+def pillar_valid(name: str) -> StateResult:
     """
     The pillar under ``hadb`` has no fault; otherwise all faults are named at once.
 
@@ -57,7 +60,7 @@ def pillar_valid(name):
     return _ret(name, True, "The pillar is valid")
 
 
-def turn_taken(name, beacon=False):
+def turn_taken(name: str, beacon: bool = False) -> StateResult:
     """
     No other ``hadb.orch`` runs for this cluster on this master: one that does is waited for, up to half an hour.
 
@@ -82,7 +85,7 @@ def turn_taken(name, beacon=False):
     return _ret(name, True, f"Waited for {waited_for}" if waited_for else "No other run is under way")
 
 
-def mod_beacon(name, sfun="turn_taken", beacon=True):
+def mod_beacon(name: str, sfun: str = "turn_taken", beacon: bool = True) -> StateResult:
     """
     End the turn of ``hadb.turn_taken``; this is the only call that Salt makes at the end of a run, however that went.
 
@@ -102,11 +105,11 @@ def mod_beacon(name, sfun="turn_taken", beacon=True):
     return _ret(name, True, "The next run may begin")
 
 
-def _lock():
+def _lock() -> Path:
     return turn.path(__opts__["cachedir"], documents.minion_ids(master_of(globals()).document()).values())
 
 
-def packages_whole(name):
+def packages_whole(name: str) -> StateResult:
     """
     No installation was left half-done; one that a power cut interrupted is finished.
 
@@ -116,7 +119,7 @@ def packages_whole(name):
           hadb.packages_whole: []
     """
 
-    def plan():
+    def plan() -> Plan:
         if system.half_installed(host(globals())):
             return Plan((Step("finish_installation", "packages", "half installed", "installed"),))
         return Plan()
@@ -130,7 +133,7 @@ def packages_whole(name):
     )
 
 
-def modules_synced(name, nodes):
+def modules_synced(name: str, nodes: dict[str, str]) -> StateResult:
     """
     Both minions have hadb's modules, of the master's version, and their present pillar; brings both, also in test mode.
 
@@ -155,7 +158,7 @@ def modules_synced(name, nodes):
     return _ret(name, True, f"Both nodes have hadb {VERSION}", done.changes)
 
 
-def work_found(name, nodes):
+def work_found(name: str, nodes: dict[str, str]) -> StateResult:
     """
     Look with one question whether there is anything to do, and return that as a change: for the steps' ``onchanges``.
 
@@ -187,12 +190,16 @@ def work_found(name, nodes):
     why = remote.describe_failures(answered.failed) or due.why(document, found)
     if not why:
         # The few steps that remain ask for the same.
-        master.remember(found)
-        return _ret(name, True, "Nothing to do, and all checks pass") | step.warnings(one["states"] for one in found.values())
+        master.remember(facts.facts, {node: cast(facts.Facts, look["facts"]) for node, look in found.items()})
+        master.remember(corosync_key.authkey_fingerprint, {node: look["key_fingerprint"] for node, look in found.items()})
+        master.remember(corosync.pending, {node: look["corosync_pending"] for node, look in found.items()})
+        ret = _ret(name, True, "Nothing to do, and all checks pass")
+        warned = step.warnings(one["states"] for one in found.values())
+        return {**ret, "warnings": warned["warnings"]} if warned else ret
     return _ret(name, True, f"Not yet done: {why}", {progress.DUE: why})
 
 
-def preflight_passed(name, topics):
+def preflight_passed(name: str, topics: list[str]) -> StateResult:
     """
     Both nodes are ready for the next step: asks them for facts and checks these together.
 
@@ -215,7 +222,7 @@ def preflight_passed(name, topics):
     return _ret(name, True, f"Preflight passed ({', '.join(topics)})")
 
 
-def adoptable(name, nodes):
+def adoptable(name: str, nodes: dict[str, str]) -> StateResult:
     """
     Nothing of a pair that was built by hand would be lost by its adoption; see ``hadb.adoption``.
 
@@ -234,14 +241,14 @@ def adoptable(name, nodes):
         found = answered.found.values()
         if any(one["under_way"] for one in found) or not any(one["goes"] for one in found):
             return _ret(name, not answered.failed, remote.describe_failures(answered.failed) or "The adoption has begun")
-        answered = master.ask(existing_cluster.adoption, nodes)()
+        fates = master.ask(existing_cluster.adoption, nodes)()
     except HadbError as error:
         return _ret(name, False, str(error))
-    refusals = [remote.describe_failures(answered.failed)] if answered.failed else items.joined(answered.found)[items.REFUSED]
+    refusals = [remote.describe_failures(fates.failed)] if fates.failed else items.joined(fates.found)[items.REFUSED]
     return _ret(name, not refusals, "\n".join([*refusals, _UNTOUCHED]) if refusals else "Nothing would be lost")
 
 
-def proven(name, proof, within=0):
+def proven(name: str, proof: str, within: float = 0) -> StateResult:
     """
     The check of one step passes on both nodes.
 
@@ -275,7 +282,7 @@ def proven(name, proof, within=0):
     return _ret(name, False, report(found))
 
 
-def changes_kept(name):
+def changes_kept(name: str) -> StateResult:
     """
     What this run has changed on the node outlives a power cut: Salt leaves new files to the kernel, for up to half a minute.
 
@@ -293,7 +300,7 @@ def changes_kept(name):
     return _ret(name, True, "What this run has changed is on the disk")
 
 
-def node_reported(name):
+def node_reported(name: str) -> StateResult:
     """
     Tell what this node still lacks until it is part of the cluster; never fails, never changes anything.
 

@@ -1,6 +1,7 @@
 """The master's side of a cluster, for ``salt-run hadb.*`` and the steps of ``hadb.orch``: what it asks of the nodes."""
 
 import contextlib
+import json
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -30,7 +31,7 @@ _Result = TypeVar("_Result")
 Nodes = Mapping[str, str]
 
 # What hadb consists of on a minion; sync_all asks for twenty other kinds too.
-_KINDS = ("utils", "modules", "states")
+_KINDS = ("utils", "modules", "states", "beacons")
 _FACTS = "hadb.facts"
 # In the `__context__` of an orchestration: what the nodes have said a moment ago, by function.
 _RECENT = "hadb_recent_answers"
@@ -112,23 +113,22 @@ class Master:
             "hadb.look", kwarg={"code": self._checksums(_KINDS), **self.run_options()}, nodes=nodes
         )
 
-    def remember(self, looks: Mapping[str, due.Look]) -> None:
-        """Let the steps that remain of this run use what the nodes have just told. Each answer counts once."""
-        self._own.context[_RECENT] = {
-            _FACTS: {node: look["facts"] for node, look in looks.items()},
-            "corosync.authkey_fingerprint": {node: look["key_fingerprint"] for node, look in looks.items()},
-            "corosync.pending": {node: look["corosync_pending"] for node, look in looks.items()},
-        }
+    def remember(self, operation: RemoteOperation[..., _Result], answers: Mapping[str, _Result]) -> None:
+        """Let a later step of this run use what the nodes have just told. Each answer counts once."""
+        self._own.context.setdefault(_RECENT, {})[operation.salt_name] = answers
 
     def refresh_pillar(self, nodes: Nodes | None = None, quick: bool = False) -> None:
         """Have nodes take their present pillar. One that does not answer is missed by the question that follows."""
         self.send("saltutil.refresh_pillar", kwarg={"wait": True}, nodes=nodes, quick=quick)
 
-    def facts(self, topics: Iterable[str], quick: bool = False) -> "dict[str, Facts]":
+    def facts(self, topics: Iterable[str], quick: bool = False, upgrades: bool = True) -> "dict[str, Facts]":
         """Return what both nodes know about the topics. This is the handshake with which each command begins.
 
         A node that fails, or answers with another release, gets the master's modules and is asked again. One with an
         older pillar gets the master's, unless that is invalid. Clocks that seem to differ are read again.
+
+        Without ``upgrades`` a node that works with another release keeps it. Its minion may hold that in memory, and
+        would load none of hadb's functions from the sync until its restart.
 
         A node that cannot tell has the one topic ``minion``, which says why. Its ``code`` is ``minion-silent`` where no
         answer came, and ``modules`` where the minion goes on with other code than the master's.
@@ -138,24 +138,35 @@ class Master:
         if recent and all(topic in known for known in recent.values() for topic in topics):
             return dict(recent)
         answered = self._facts_of(self.nodes(), topics, quick)
-        other_code = self._mend_and_ask_again(answered, topics, quick)
+        other_code = self._mend_and_ask_again(answered, topics, quick, upgrades)
         found = {node: known for node, known in answered.found.items() if node not in other_code}
         if preflight.clock_gap(found) > preflight.MAX_SKEW:
             found = self._with_clocks_read_again(found)
         untold = {node: _as_topic(why) for node, why in answered.failed.items()} | other_code
         return {**{node: {"minion": why} for node, why in untold.items()}, **found}
 
-    def headlines(self, nodes: Nodes) -> remote.Answers[str]:
-        """Return the status line as each node has it, whichever release its minion runs."""
-        answered = self.send("pacemaker.headline", nodes=nodes, quick=True)
-        broken = {node: nodes[node] for node, why in answered.failed.items() if not why["silent"]}
-        if broken:
-            # No module loads while a minion has another release in memory. The program needs none of them.
-            how = {"python_shell": False, "success_retcodes": [1, 2, 3]}
-            for node, line in self.send("cmd.run_stdout", [["hadb-status"]], how, broken, True).found.items():
-                answered.found[node] = line
+    def ask_any_release(
+        self, operation: RemoteOperation[_Arguments, _Result], nodes: Nodes | None = None, quick: bool = False
+    ) -> Callable[_Arguments, remote.Answers[_Result]]:
+        """Return what :meth:`ask` does, for an operation that only reads, and that every release has in the same form.
+
+        A minion with another release in its memory cannot load it. There it is run by a ``salt-call`` of its own.
+        """
+
+        def call(*arg: _Arguments.args, **kwarg: _Arguments.kwargs) -> remote.Answers[_Result]:
+            asked = nodes or self.nodes()
+            answered = self.send(operation.salt_name, arg, kwarg, asked, quick)
+            broken = {node: asked[node] for node, why in answered.failed.items() if not why["silent"]}
+            words = [*map(json.dumps, arg), *(f"{name}={json.dumps(value)}" for name, value in kwarg.items())]
+            argv = ["salt-call", "--out=json", "--log-level=quiet", operation.salt_name, *words]
+            how = {"python_shell": False, "output_loglevel": "quiet"}
+            printed = self.send("cmd.run_stdout", [argv], how, broken).found if broken else {}
+            for node, text in printed.items():
+                answered.found[node] = json.loads(text)["local"]
                 del answered.failed[node]
-        return answered
+            return answered
+
+        return call
 
     def older(self) -> Refused | None:
         """Return that the master's own copy of hadb is older than its file server's, if it is."""
@@ -181,7 +192,7 @@ class Master:
         return self.send(_FACTS, [topics], given or None, nodes, quick)
 
     def _mend_and_ask_again(
-        self, answered: remote.Answers[Any], topics: list[str], quick: bool
+        self, answered: remote.Answers[Any], topics: list[str], quick: bool, upgrades: bool
     ) -> dict[str, Error]:
         """Replace the answers of nodes that lacked code or pillar, and return those whose code is still another."""
         other = _with_other_release(answered)
@@ -201,7 +212,7 @@ class Master:
         if not broken and not refresh:
             return {}
         again = {node: minion for node, minion in self.nodes().items() if node in (*broken, *behind)}
-        synced = self._sync(again, refresh) if broken else Synced()
+        synced = self._sync(again, refresh, copies=upgrades or broken != other) if broken else Synced()
         if not broken:
             self.refresh_pillar(again)
         second = self._facts_of(again, topics, quick)
@@ -228,7 +239,7 @@ class Master:
                 renewed[node] = known[node] | {"system": system}
         return renewed
 
-    def _sync(self, nodes: Nodes, refresh: bool) -> Synced:
+    def _sync(self, nodes: Nodes, refresh: bool, copies: bool = True) -> Synced:
         """Sync the nodes if one lacks some of the code; with ``refresh`` they also take their present pillar."""
         synced, how = Synced(), {"refresh": True} if refresh else {}
         # A sync that finds nothing new takes 6 s in the lab, this question 1 s.
@@ -238,6 +249,8 @@ class Master:
             # To ask it again would take as long again.
             return Synced(findings=_as_sentences(silent))
         if versions.failed or any(version["outdated"] for version in versions.found.values()):
+            if not copies:
+                return Synced()
             # `force`: also where the pillar of another formula has errors.
             tops = self.send("state.show_top", (), {"queue": False, "concurrent": True, "force": True}, nodes)
             if tops.failed:
@@ -317,7 +330,7 @@ def _with_other_release(answered: remote.Answers[Any]) -> list[str]:
 
 
 def _why_other_code(stale: Finding | None) -> Error:
-    """Without a finding, the sync has not come to its end."""
+    """Without a finding, the node has yet to be synced."""
     if stale is None:
         error, remedy = (
             "its minion has other modules of hadb than the master",

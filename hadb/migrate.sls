@@ -6,7 +6,7 @@
 {% set systemd = "/etc/systemd/system/" %}
 include:
   - hadb.database.backup
-  - hadb.pacemaker.monitor
+  - hadb.pacemaker.fitness
 
 {# Release 0.1.0 starts the archiver by this unit, so it has to be gone before the archiver is replaced or stopped. #}
 {% if salt["file.file_exists"](systemd ~ "hadb-log.path") %}
@@ -35,27 +35,4 @@ hadb leaves no /etc/hadb/backup.conf:
     - name: /etc/hadb/backup.conf
     - require:
       - file: hadb services have their settings
-
-{# Releases up to 1.0.0 have a service beside the monitor that tells whether this node could run the database. #}
-{% set unit = systemd ~ "hadb-fitness.service" %}
-{% if salt["file.file_exists"](unit) %}
-hadb leaves no running check beside the monitor:
-  service.dead:
-    - name: hadb-fitness
-    - enable: False
-    - require_in:
-      - hadb_unit: hadb monitor runs
-{% for path in ("/usr/lib/hadb/fitness", "/etc/hadb/fitness.conf", "/var/lib/prometheus/node-exporter/hadb.prom", unit) %}
-
-hadb leaves no {{ path }} of that check:
-  file.absent:
-    - name: {{ path }}
-    - require:
-      - service: hadb leaves no running check beside the monitor
-{% endfor %}
-{% else %}
-hadb leaves no check beside the monitor:
-  file.absent:
-    - name: {{ unit }}
-{% endif %}
 {% endcall %}

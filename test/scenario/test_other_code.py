@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import shutil
 from pathlib import Path
 
@@ -21,6 +22,7 @@ pytestmark = pytest.mark.faults
 
 _MASTER = "salt"
 _SYNCED = "/var/cache/salt/*/extmods"
+_TOLD = 120  # s
 _RESTART = "`systemctl restart salt-minion`"
 
 
@@ -43,12 +45,14 @@ def test_a_node_that_was_synced_with_another_release_gets_the_masters(lab: Lab, 
         lab.job("saltutil.sync_all", on=[active])
     assert document(lab.job("hadb.release", on=[active])) != {active: VERSION}
 
-    assert _status(lab) == (f"OK: database on {active}", set())
+    assert _status(lab) == (active, {active})
+    assert "can take over" in lab.runner("switchover", "test=True")["result"]
     assert document(lab.job("hadb.release")) == dict.fromkeys(lab.nodes, VERSION)
+    assert _status(lab) == (active, set())
 
 
 def test_minions_whose_beacon_holds_another_release_give_a_status_and_an_emergency_move(
-    lab: Lab, before: Path
+    lab: Lab, before: Path, tmp_path: Path
 ) -> None:
     first = home_of(lab)
     second = lab.peer(first)
@@ -59,21 +63,28 @@ def test_minions_whose_beacon_holds_another_release_give_a_status_and_an_emergen
             for node in lab.nodes:
                 _restart_with_beacon(lab, node)
 
-        assert _status(lab) == (f"OK: database on {first}", {first, second})
+        assert _status(lab) == (first, {first, second})
         for words in ((), ("force=True",)):
             refusal = lab.runner("switchover", *words)["error"]
             assert _RESTART in refusal and "`salt-call --local pacemaker.move NODE`" in refusal, refusal
-        assert home_of(lab) == first
+        # Since that sync the minions can load none of hadb's functions.
+        assert _status(lab) == (first, {first, second})
+        assert "not read" not in lab.runner("history") and "history" in lab.runner("history")
+        assert (
+            "not in it" not in (report := lab.runner("report", "/tmp/other-code", "hours=1"))
+            and report["files"]
+        )
         lab.ask(first, f"salt-call --local pacemaker.move {second}", timeout=ORCHESTRATION_SECONDS)
         assert wait_whole(lab).home("db-server") == second
+        assert f"database on {second}" in _next_event(lab, first, tmp_path / "event")
 
         _restart_with_beacon(lab, first)
-        assert _status(lab) == (f"OK: database on {second}", {second})
+        assert _status(lab) == (second, {second})
         assert _RESTART in lab.runner("switchover")["error"]
         assert lab.runner("switchover", "force=True")["result"] == f"{first} has the database"
 
         _restart_with_beacon(lab, second)
-        assert _status(lab) == (f"OK: database on {first}", set())
+        assert _status(lab) == (first, set())
     pillars.refresh(lab)
 
 
@@ -90,7 +101,7 @@ def test_a_node_with_the_package_of_another_release_is_named_and_its_remedy_work
         for machine, package in ((_MASTER, wheel), (passive, wheel), (active, older)):
             _install(lab, machine, package)
 
-        assert _status(lab) == (f"OK: database on {active}", {active})
+        assert _status(lab) == (active, {active})
         refusal = lab.runner("switchover")["error"]
         assert f"install the master's package of hadb on {active}, then {_RESTART}" in refusal, refusal
         assert "error" not in lab.runner("history")
@@ -98,20 +109,40 @@ def test_a_node_with_the_package_of_another_release_is_named_and_its_remedy_work
         assert wait_whole(lab).home("db-server") == passive
 
         _install(lab, active, wheel)
-        assert _status(lab) == (f"OK: database on {passive}", set())
+        assert _status(lab) == (passive, set())
 
 
 def _status(lab: Lab) -> tuple[str, set[str]]:
-    """Return how the status begins once all has settled, and the nodes that it finds with other code."""
+    """Return where the status has the database once the other node can take over, and who it says has other code."""
     seen = []
 
-    def is_ok() -> bool:
+    def is_ready() -> bool:
         seen.append(lab.runner("status"))
-        return seen[-1]["cluster"].startswith("OK")
+        return " can take over" in seen[-1]["cluster"]
 
-    until(is_ok, VERB_SECONDS, lambda: str(seen[-1]))
+    until(is_ready, VERB_SECONDS, lambda: str(seen[-1]))
     with_other_code = {one["node"] for one in seen[-1]["findings"] if one["code"] == "modules"}
-    return seen[-1]["cluster"].partition(",")[0], with_other_code
+    state, _, home = seen[-1]["cluster"].partition(",")[0].partition(": database on ")
+    assert state == ("WARNING" if with_other_code else "OK"), seen[-1]
+    return home, with_other_code
+
+
+def _next_event(lab: Lab, passive: str, log: Path) -> str:
+    """Return an event of a beacon. The passive node goes into standby and out of it until the master listens."""
+    listener = lab.background("salt-run", "state.event", "salt/beacon/*/hadb/", "count=1", log=log)
+    states = itertools.cycle(("on", "off"))
+
+    def has_heard() -> bool:
+        lab.ask(passive, f"crm_standby --node {passive} --update {next(states)}")
+        return listener.poll() is not None
+
+    try:
+        until(has_heard, _TOLD, "the beacons have fallen silent", poll=25)
+    finally:
+        listener.kill()
+        lab.ask(passive, f"crm_standby --node {passive} --delete")
+    wait_whole(lab)
+    return log.read_text()
 
 
 def _restart_with_beacon(lab: Lab, node: str) -> None:

@@ -127,8 +127,8 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     _upgrade(stage, release)
     with released.in_place(release):
         build(stage.lab)
+        stage.wait_told("OK: ")
     assert _processes(stage.lab) == running, "something was restarted on the way back"
-    stage.wait_told("OK: ")
 
 
 def _upgrade(stage: Stage, release: Path) -> None:

@@ -89,7 +89,7 @@ def loss(
     if not copied or any(one.volume == volume for one in snapshots):
         return ""
     there = f"no snapshot of volume {volume[:8]}" if found.id else "no repository"
-    return f"{found.url} has {there}, but a copy was made at {timelines.told(copied)}"
+    return f"{found.url} has {there}, but a copy was made at {timelines.format_time(copied)}"
 
 
 def listed(repository: Repository, site: settings.Settings) -> tuple[Identity, list[Snapshot], list[str]]:
@@ -125,7 +125,7 @@ def chosen(snapshots: Sequence[Snapshot], name: str, where: str) -> Snapshot:
 
 def line(snapshot: Snapshot) -> str:
     """Return a snapshot for people."""
-    return f"{timelines.told(snapshot.time)}, volume {snapshot.volume[:8]}"
+    return f"{timelines.format_time(snapshot.time)}, volume {snapshot.volume[:8]}"
 
 
 def _refusal(fault: Finding, preface: str = "") -> Refused:

@@ -13,6 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from hadb_core import arguments
 from hadb_core.effects import cluster, cluster_control
 from hadb_core.errors import HadbError, NotReady, Refused
 from hadb_core.host import Host
@@ -45,6 +46,8 @@ class Preview(NamedTuple):
     not_ready: str = ""
 
 
+# Only a real yes allows a restart, and an SLS that is applied alone has not validated the pillar.
+@arguments.checked
 def preview(host: Host, document: Document, allow_restart: bool = False) -> Preview:
     """Return what :func:`apply` would do. Raises Refused where the cluster would never take the change.
 
@@ -63,6 +66,7 @@ def preview(host: Host, document: Document, allow_restart: bool = False) -> Prev
         return Preview(plan, not_ready=str(error))
 
 
+@arguments.checked
 def apply(host: Host, document: Document, allow_restart: bool = False) -> Sequence[Action]:
     """Write what is wanted as one patch, and return what Pacemaker does then.
 

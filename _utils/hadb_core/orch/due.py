@@ -26,7 +26,7 @@ class Look(TypedDict, total=False):
     release: str
     facts: Mapping[str, Any]
     key_fingerprint: str | None
-    corosync_pending: Mapping[str, Any]
+    corosync_pending: Any
     states: Any
 
 

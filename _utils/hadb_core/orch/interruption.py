@@ -8,6 +8,8 @@ from typing import Any
 
 # They leave the cluster and its data as they are. Any other function counts as a change, unless it is a dry run.
 _HARMLESS = {
+    # By which `Master.ask_any_release` reads.
+    "cmd": {"run_stdout"},
     "corosync": {"authkey_fingerprint", "authkey_new", "membership", "minion_public_key", "pending"},
     "dbbackup": {"catalog", "running"},
     "dbinstance": {"drain", "health", "pending", "versions"},
@@ -20,7 +22,7 @@ _HARMLESS = {
     "pacemaker": {"adoption", "headline", "settled", "takeover"},
     "pkg": {"list_upgrades"},
     "qdevice": {"status"},
-    "saltutil": {"is_running", "refresh_pillar", "sync_modules", "sync_states", "sync_utils"},
+    "saltutil": {"is_running", "refresh_pillar", "sync_beacons", "sync_modules", "sync_states", "sync_utils"},
     "sbd": {"ping", "status"},
     "state": {"show_top"},
     "status": {"uptime"},

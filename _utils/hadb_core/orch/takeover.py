@@ -35,7 +35,7 @@ def _obstacles(facts: Facts) -> Iterator[Finding]:
     for foreseen in (known.get("takeover", {}) for known in facts.values()):
         for one in foreseen.get("obstacles", ()):
             node = one.get("node", foreseen["node"])
-            yield Finding(node, one.get("code", STEP), "", one["found"], one["remedy"])
+            yield Finding(node, one["code"], "", one["found"], one["remedy"])
 
 
 def of_bmcs(facts: Facts, warning: bool) -> list[Finding]:
@@ -81,7 +81,7 @@ def _reasons(facts: Facts) -> Iterator[tuple[Finding, bool]]:
     for node, known in facts.items():
         unfit = known.get("unfit", ())
         for one in () if is_error(unfit) else unfit:
-            finding = Finding(one.get("for") or node, one.get("code", STEP), "", one["found"], one["remedy"])
+            finding = Finding(one.get("for") or node, one["code"], "", one["found"], one["remedy"])
             if finding not in told:
                 told.add(finding)
-                yield finding, bool(one.get("warning")) or one.get("code") == "standby"
+                yield finding, bool(one.get("warning")) or one["code"] == "standby"

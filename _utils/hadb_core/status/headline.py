@@ -57,7 +57,7 @@ def line(
         return f"WARNING: {runs}, {node} cannot take over: {reason}"
     if idle := _idle_device(cluster, where, bmc):
         return f"WARNING: {runs}, {node} {idle.found}, then {idle.remedy}{runbook(idle.code)}"
-    for one in takeover.get("findings", ()):
+    for one in takeover["findings"]:
         return f"WARNING: {runs}, {node} can take over; {_described(one, ':')}"
     return f"OK: {runs}, {node} can take over"
 
@@ -118,6 +118,14 @@ def fences(cluster: Mapping[str, Any], node: str) -> dict[str, Any]:
         if (name == f"fence-{node}" or name.startswith(f"fence-{node}-"))
         and not name.startswith(tuple(others))
     }
+
+
+def with_other_code(status: str, nodes: Sequence[str]) -> str:
+    """Return the line for a master that these nodes' minions do not fit. Its commands refuse, so that is never OK."""
+    if not nodes:
+        return status
+    state, _, rest = status.partition(":")
+    return f"{'WARNING' if state == 'OK' else state}:{rest}; hadb on {' and '.join(nodes)} is not the master's release"
 
 
 def code(status: str) -> int:

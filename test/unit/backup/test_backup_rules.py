@@ -130,7 +130,7 @@ def test_a_moment_is_read_as_people_write_it_unless_the_clocks_changed(berlin):
         "2026-12-20 14:05",
         "2026-12-20T13:05:00.7Z",
         " 2026-12-20 13:05:00 UTC",
-        timelines.told(1797771900),
+        timelines.format_time(1797771900),
         "261220 14:05:00",
         "#261220 14:05:00",
     )

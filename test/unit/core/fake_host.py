@@ -301,7 +301,7 @@ class Host:
                 for constant, name in constants.items():
                     self.patch.setattr(module, constant, kind(self.home / name))
         # This machine may have a database's programs of its own.
-        only_ours = SimpleNamespace(find=lambda program: shutil.which(program, path=self.home / "bin"))
+        only_ours = SimpleNamespace(find=lambda program, **_: shutil.which(program, path=self.home / "bin"))
         self.patch.setattr(db_client, "process", only_ours)
         for module in (daemon, peer, release, service):
             self.patch.setattr(module, "directly", self.run_all)

@@ -23,7 +23,7 @@ RIVAL = [
     'The function "state.highstate" is running as PID 4242 and was started at 2027, Jan 03 04:00:00.000000 '
     "with jid 20270103040000000000"
 ]
-KINDS = ("utils", "modules", "states")
+KINDS = ("utils", "modules", "states", "beacons")
 
 
 class FakeMaster:

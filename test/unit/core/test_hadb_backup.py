@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from fake_master import FakeMaster, healthy
 
-from hadb_core.backup.store.timelines import told
+from hadb_core.backup.store.timelines import format_time
 from support import load
 
 NAME = "2026-12-20T023000Z"
@@ -57,7 +57,7 @@ def test_the_active_node_makes_a_backup_and_tells_what_can_be_restored(nodes: Fa
     assert runner.backup() == {
         "result": f"Backup {NAME} verified: 300 MiB in 12 s",
         "backups": {NAME: "300 MiB"},
-        "restorable": [f"from {told(NOON - 900)} to {told(NOON)}"],
+        "restorable": [f"from {format_time(NOON - 900)} to {format_time(NOON)}"],
     }
     del nodes.answers["dbbackup_catalog"]["db2"]
     assert list(runner.backup(test=True)["skipped"]) == ["db2"]
@@ -84,10 +84,12 @@ def test_a_restore_names_origin_downtime_and_the_old_data(runner) -> None:
 
 
 def test_the_end_of_the_archive_is_told_and_a_peer_with_more_of_it_named(nodes: FakeMaster, runner) -> None:
-    assert runner.restore(until=told(NOON))["result"].endswith(f"replaying binlogs up to {told(NOON)}")
+    assert runner.restore(until=format_time(NOON))["result"].endswith(
+        f"replaying binlogs up to {format_time(NOON)}"
+    )
     assert runner.restore(until="now")["result"].endswith(", where the archive ends")
     nodes.answers["dbbackup_catalog"]["db2"] = catalog(NOON + 30)
-    assert "result" in runner.restore(until=told(NOON))
+    assert "result" in runner.restore(until=format_time(NOON))
     assert "`crm node standby db1` gives db2 the volume" in runner.restore(until="now")["error"]
 
 
@@ -101,7 +103,9 @@ def test_some_databases_go_to_a_commit_and_their_old_tables_are_the_way_back(
     }
     done = runner.restore(database="nova,nova_api", until="0-1-7")
     assert done["result"].startswith("Restored database nova, nova_api from")
-    assert done["result"].endswith(f"replaying incomplete binlogs through commit 0-1-7 of {told(NOON)}")
+    assert done["result"].endswith(
+        f"replaying incomplete binlogs through commit 0-1-7 of {format_time(NOON)}"
+    )
     assert "`salt-run hadb.restore nova-before-x undo=True`" in done["before"] and "5 MiB" in done["before"]
     nodes.answers["dbbackup_undo"]["db1"] |= {"old_bytes": 0, "bytes": 5 << 20}
     assert runner.restore("nova-before-x", remove=True) == {"result": "Removed nova-before-x on db1: 5 MiB"}

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import socket
+import subprocess
+import sys
 from collections.abc import Callable
 
 import pytest
+from scenario.formula import released
 
-from hadb_core.ops import cib, readiness
-from support import load
+from support import ROOT, load
 
 HERE = socket.gethostname()
 OK, MOVED = "OK: database on db1, db2 can take over", "WARNING: database on db2, db1 cannot take over"
@@ -23,8 +25,9 @@ def node(monkeypatch):
 def _node(monkeypatch) -> Callable[[str, str], list[str]]:
     """Return what a node tells when it sees a line while a node speaks for the cluster."""
     sees = {"line": "", "speaker": ""}
-    monkeypatch.setattr(readiness, "headline", lambda _host: sees["line"])
-    monkeypatch.setattr(cib, "status", lambda _host: {"cluster": {"dc": sees["speaker"]}})
+    monkeypatch.setattr("hadb_core.status.local.line", lambda *_: sees["line"])
+    monkeypatch.setattr("hadb_core.effects.cluster.last_cib", lambda _run_all: ())
+    monkeypatch.setattr("hadb_core.effects.cluster.state", lambda *_: {"cluster": {"dc": sees["speaker"]}})
     beacon = load("_beacons/hadb.py", opts={"utils_dirs": []}).beacon
 
     def looks(line: str, speaker: str) -> list[str]:
@@ -55,3 +58,16 @@ def test_salt_wants_a_list() -> None:
     validate = load("_beacons/hadb.py").validate
     assert validate([{"interval": 30}])[0]
     assert not validate({"interval": 30})[0]
+
+
+def test_it_works_with_the_core_of_the_previous_release(tmp_path) -> None:
+    try:
+        utils = released.unpack(tmp_path, released.COMMITS[-1]) / "_utils"
+    except released.NotThereError as error:
+        pytest.skip(str(error))
+    script = f"""import runpy
+beacon = runpy.run_path({str(ROOT / "_beacons/hadb.py")!r}, {{"__opts__": {{"utils_dirs": [{str(utils)!r}]}}}})
+print(beacon["_look"]()[0])"""
+    # Without a PATH of its own that release finds no Pacemaker, whatever this machine has.
+    line = subprocess.check_output([sys.executable, "-c", script], env={"PATH": "/nowhere"}, text=True)
+    assert line.startswith("UNKNOWN: cannot start `cibadmin")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import subprocess
 import sys
 import types
@@ -21,6 +22,7 @@ NOT_LOADED = {"ret": "'hadb.facts' is not available.", "retcode": 254}
 IN_MEMORY = {**GOOD, "core": "1.3.0", "stale": ["hadb_core.process"]}
 PACKAGED = {**GOOD, "core": "1.3.0", "module_path": "/opt/site-packages/saltext/hadb/modules/hadb.py"}
 LINE = "WARNING: database on db1, db2 cannot take over: it is in standby"
+BY_SALT_CALL = json.dumps({"local": LINE})
 
 
 @pytest.fixture
@@ -64,7 +66,8 @@ def test_a_node_that_keeps_other_code_stops_changes_but_not_the_status(nodes, ru
     assert remedy in refusal and "`salt-call --local pacemaker.move NODE`" in refusal
     assert set(nodes.questions) == {"hadb.facts", "hadb.version"}
     status = run("hadb", "status")
-    assert status["cluster"].startswith("OK: database on db1") and "hadb 1.3.0" in status["nodes"]["db2"]
+    assert status["cluster"].startswith("WARNING: database on db1, db2 can take over; hadb on db2 is not")
+    assert "hadb 1.3.0" in status["nodes"]["db2"]
     assert [(one["node"], one["code"]) for one in status["findings"]] == [("db2", "modules")]
 
 
@@ -83,18 +86,34 @@ def test_a_forced_move_goes_through_the_node_that_has_the_right_code(nodes, run,
     ("facts", "version", "lines"),
     [
         (OLD_FACTS, PACKAGED, {"pacemaker_headline": both(LINE)}),
-        (NOT_LOADED, IN_MEMORY, {"pacemaker_headline": both(NOT_LOADED), "cmd_run_stdout": both(LINE)}),
+        (
+            NOT_LOADED,
+            IN_MEMORY,
+            {"pacemaker_headline": both(NOT_LOADED), "cmd_run_stdout": both(BY_SALT_CALL)},
+        ),
     ],
 )
 def test_where_both_keep_other_code_the_status_is_their_own_line(nodes, run, facts, version, lines):
     nodes.answers |= {"hadb_facts": both(facts), "hadb_version": both(version), **lines}
     status = run("hadb", "status")
-    assert (status["cluster"], status["retcode"]) == (LINE, 1)
+    assert status["cluster"].startswith(LINE) and status["retcode"] == 1
     assert [(one["node"], one["code"]) for one in status["findings"]] == [
         ("db1", "modules"),
         ("db2", "modules"),
     ]
     assert "nothing was changed" in run("hadb_operate", "switchover", force=True)["error"]
+
+
+def test_the_status_leaves_a_node_that_works_its_release(nodes, run):
+    nodes.answers |= {"hadb_facts": {"db1": CURRENT, "db2": OLD_FACTS}, "hadb_version": both(OTHER)}
+    assert "`salt-run hadb.check` syncs them" in run("hadb", "status")["nodes"]["db2"]
+    assert set(nodes.questions) == {"hadb.facts", "hadb.version"}
+
+
+def test_the_history_is_read_where_a_minion_can_load_no_function(nodes, run):
+    nodes.answers |= {"hadb_said": both(NOT_LOADED), "cmd_run_stdout": both('{"local": []}')}
+    assert run("hadb_history", "history", days=2) == {"history": []}
+    assert nodes.asked[-1][2]["arg"][0][-2:] == ["hadb.said", "2"]
 
 
 def test_a_master_that_is_behind_its_file_server_syncs_nobody_and_names_itself(nodes, run):

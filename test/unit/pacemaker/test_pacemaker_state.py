@@ -201,3 +201,11 @@ def test_maintenance_takes_only_a_boolean_and_needs_a_cluster(state, monkeypatch
     monkeypatch.setattr(cib, "status", lambda _: found)
     ret = load("_states/pacemaker.py").maintenance("x")
     assert ret["result"] is False and "not installed" in ret["comment"]
+
+
+@pytest.mark.parametrize("word", ["never", "flase"])
+def test_only_a_real_yes_allows_a_restart(word):
+    given = document()
+    given["pacemaker"]["allow_restart"] = word
+    ret = load("_states/pacemaker.py").configured("x", given)
+    assert ret["result"] is False and "neither yes nor no" in ret["comment"]

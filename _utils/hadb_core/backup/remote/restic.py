@@ -135,7 +135,7 @@ class Repository:
             raise self._failure(words[0], error.err) from None
 
     def _failure(self, command: str, errors: str) -> HadbError:
-        why = without(said(errors), self._secrets) or "it was killed"
+        why = without(error_text(errors), self._secrets) or "it was killed"
         return HadbError(f"restic {command} fails at {self.remote.repository}: {why}")
 
     def of_volume(self, filesystem: str) -> tuple[str, str]:
@@ -220,7 +220,7 @@ def _entries(excludes: Sequence[str]) -> frozenset[str]:
     return frozenset(Path(pattern).name for pattern in excludes if pattern.startswith("!"))
 
 
-def said(errors: str) -> str:
+def error_text(errors: str) -> str:
     """Return restic's first and last complaints, in one line; newer ones answer ``--json`` in JSON."""
     lines = []
     for line in filter(str.strip, _STACK_FRAME.sub("", errors).splitlines()):

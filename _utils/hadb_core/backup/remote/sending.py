@@ -159,7 +159,7 @@ class Sender:
             )
         saved = Snapshot(json.loads(done.out.splitlines()[-1])["snapshot_id"][:8], began, filesystem, entries)
         if done.code:
-            return saved, restic.said(done.err) or "restic could not read them"
+            return saved, restic.error_text(done.err) or "restic could not read them"
         # restic does not miss what has gone before it lists a directory.
         paths = (*(directory / name for name in taken.backups), *taken.needed)
         return saved, next((f"{path} was removed meanwhile" for path in paths if not path.exists()), "")

@@ -124,6 +124,6 @@ def _delete(repository: Repository, *words: str) -> str:
     done = repository.run(*words)
     if _NOT_REMOVED in done.err:
         raise HadbError(
-            f"restic {words[0]} cannot delete at {repository.remote.repository}: {restic.said(done.err)}"
+            f"restic {words[0]} cannot delete at {repository.remote.repository}: {restic.error_text(done.err)}"
         )
     return done.out

@@ -18,7 +18,7 @@ from hadb_core.backup.store import commits, continuity, instance, manifest, sett
 from hadb_core.backup.store.binlog import Position
 from hadb_core.backup.store.instance import Instance, Volume
 from hadb_core.backup.store.settings import Settings
-from hadb_core.backup.store.timelines import LIST, Backup, Timeline, told
+from hadb_core.backup.store.timelines import LIST, Backup, Timeline, format_time
 from hadb_core.database import db_binlog, db_config
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll
@@ -37,8 +37,8 @@ class Window(NamedTuple):
     @property
     def line(self) -> str:
         """The same for people, in whole seconds."""
-        end = f"{told(self.end)}; then {self.hole}" if self.hole else told(self.end)
-        return f"from {told(min(math.ceil(self.start), self.end))} to {end}"
+        end = f"{format_time(self.end)}; then {self.hole}" if self.hole else format_time(self.end)
+        return f"from {format_time(min(math.ceil(self.start), self.end))} to {end}"
 
 
 class Summary(TypedDict):
@@ -265,10 +265,10 @@ class Recovery:
         elif route and (reached := commits.last(route.segments)):
             replaying = (
                 f"`salt-run hadb.restore{some} until={reached.name} replace=True` restores those up to "
-                f"{told(reached.time)}, where the binlogs break off; "
+                f"{format_time(reached.time)}, where the binlogs break off; "
             )
         raise Refused(
-            f"backup {backup.name} is of {told(backup.copied)}, and the binlogs have later commits",
+            f"backup {backup.name} is of {format_time(backup.copied)}, and the binlogs have later commits",
             f"{replaying}`salt-run hadb.restore {backup.name}{some} replace=True` restores the backup without them",
         )
 
@@ -336,7 +336,7 @@ class Recovery:
             return next(iter(newest))
         others = newest or {one.filesystem: one for one in made}
         listed = " or ".join(f"{one.name} ({one.origin})" for one in others.values())
-        when = "" if moment == LATEST else f" that was complete by {told(moment)}"
+        when = "" if moment == LATEST else f" that was complete by {format_time(moment)}"
         what = "backups of several volumes" if newest else f"no backup of this cluster{when}"
         remedy = f"name the backup that you mean, such as {listed}" if others else LIST
         raise Refused(f"{self.catalog.directory} has {what}{self._skipped()}", remedy)
@@ -364,7 +364,7 @@ class Recovery:
             raise Refused(f"no binlog has a commit {commit}{self._skipped()}", LIST)
         if len(hits) > 1:
             # Before 1.1 each restore began the GTIDs again.
-            dates = " and ".join(told(found.time) for _, found in hits.values())
+            dates = " and ".join(format_time(found.time) for _, found in hits.values())
             raise Refused(f"several timelines have a commit {commit}, of {dates}", "write a time instead")
         ((timeline, (position, found)),) = hits.items()
         # As if a restore had forked there.
@@ -384,13 +384,13 @@ class Recovery:
     def _to(self, until: float, backups: list[Backup], name: str) -> Iterator[Route]:
         if time.time() + commits.SLACK < until < LATEST:
             raise Refused(
-                f"{told(until)} is in the future: it is {told(time.time())}",
+                f"{format_time(until)} is in the future: it is {format_time(time.time())}",
                 "check the time zone, or write until=now",
             )
         filesystem = self._origin_of(backups[0], until) if name else self.origin(until)
         target = next(iter(timelines.seen(self.history, filesystem, until)), None)
         bases = timelines.bases(self.history, backups, target, until) if target else []
-        when = "the latest commit" if until == LATEST else told(until)
+        when = "the latest commit" if until == LATEST else format_time(until)
         if not target or not bases:
             ends = [one.end for one in self.windows(filesystem) if one.end <= until]
             raise Refused(
@@ -411,7 +411,7 @@ class Recovery:
                 before = commits.last(route.segments, but=commit)
                 raise Refused(
                     f"the binlog does not show where {when} is: "
-                    f"commit {commit.name} is dated {told(commit.time)}, {why}",
+                    f"commit {commit.name} is dated {format_time(commit.time)}, {why}",
                     f"until={commit.name} goes through that commit"
                     + (f", until={before.name} stops before the dates go wrong" if before else ""),
                 )
@@ -474,4 +474,4 @@ def _next_unless_refused(routes: Iterator[Route]) -> Route | None:
 
 
 def _instead(moment: float) -> str:
-    return f"the latest recovery point is until='{told(moment)}'"
+    return f"the latest recovery point is until='{format_time(moment)}'"

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from hadb_core.backup.store import binlog, timelines
 from hadb_core.backup.store.binlog import Commit, Position, Segment
-from hadb_core.backup.store.timelines import told
+from hadb_core.backup.store.timelines import format_time
 
 SLACK = 5
 """Seconds by which dates may disagree: clocks differ, and a commit has the date at which its statement began."""
@@ -58,13 +58,13 @@ def last(segments: Sequence[Segment], but: Commit | None = None) -> Commit | Non
 def described(commit: Commit, statements: str) -> str:
     """Return a commit for people, with the beginning of its statements up to any password."""
     shown = _SECRET.sub(r"\1 (hidden)", " ".join(statements.split()))[:_SHOWN]
-    return f"commit {commit.name} of {told(commit.time)}{shown and f', `{shown}`'}"
+    return f"commit {commit.name} of {format_time(commit.time)}{shown and f', `{shown}`'}"
 
 
 def way_before(segments: Sequence[Segment], backup: str) -> str:
     """Return the argument of a restore that has a backup, these binlogs, and no more."""
     if found := last(segments):
-        return f"until={found.name} has all before it, up to {told(found.time)}"
+        return f"until={found.name} has all before it, up to {format_time(found.time)}"
     return timelines.alone(backup)
 
 
@@ -85,7 +85,7 @@ def stopped_early(following: Iterable[Commit], stop: float, until: float, now: f
         if in_a_row > tolerated or (earlier and commit.time < until):
             earlier = commit
     if earlier:
-        return Doubt(earlier, f"but follows one of {told(stop)}")
+        return Doubt(earlier, f"but follows one of {format_time(stop)}")
     return Doubt(first, "in the future") if first and first.time > now + SLACK else None
 
 

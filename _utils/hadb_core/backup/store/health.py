@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from hadb_core.backup.store.timelines import told
+from hadb_core.backup.store.timelines import format_time
 from hadb_core.findings import Finding, finding, first_few
 
 LAG = 30  # s
@@ -85,7 +85,7 @@ def verdict(health: Health, directory: str, now: float) -> Finding | None:
     """Return the gravest fault."""
     if now - health.through > LAG:
         why = health.error or "it hangs, or is too slow"
-        found = f"nothing is archived to {directory} since {told(health.through)}: {why}"
+        found = f"nothing is archived to {directory} since {format_time(health.through)}: {why}"
         return finding(
             "archive-lag", found, f"`df {directory}` and `journalctl -u hadb-log` on the active node"
         )
@@ -131,7 +131,7 @@ def _of_offsite(offsite: Offsite, every: int, now: float) -> Finding | None:
     if offsite.lost:
         return of_loss(offsite.lost)
     newest = (
-        f"the newest off-site copy is from {told(offsite.copied)}"
+        f"the newest off-site copy is from {format_time(offsite.copied)}"
         if offsite.copied
         else "there is no off-site copy yet"
     )

@@ -44,7 +44,7 @@ class Load(NamedTuple):
     @property
     def until(self) -> str:
         """The argument of a restore that stops before this one."""
-        before = self.before if isinstance(self.before, str) else timelines.told(self.before or 0)
+        before = self.before if isinstance(self.before, str) else timelines.format_time(self.before or 0)
         return f"until={shlex.quote(before)}"
 
 

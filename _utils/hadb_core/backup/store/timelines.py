@@ -100,7 +100,7 @@ def stamped(text: str) -> float:
     return datetime.datetime.strptime(text, "%Y-%m-%dT%H%M%S%z").timestamp()
 
 
-def told(moment: float) -> str:
+def format_time(moment: float) -> str:
     """Return a moment for people, as ``until=`` takes it."""
     return datetime.datetime.fromtimestamp(int(moment)).astimezone().isoformat(" ")
 
@@ -130,7 +130,7 @@ def moment(until: object) -> float | None:
         ) from None
     if said.timestamp() != said.replace(fold=1).timestamp():
         raise Refused(
-            f"the clocks changed around {until}", f"add the offset: until='{told(said.timestamp())}'"
+            f"the clocks changed around {until}", f"add the offset: until='{format_time(said.timestamp())}'"
         )
     return max(1, math.floor(said.timestamp()))
 
