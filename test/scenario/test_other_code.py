@@ -69,11 +69,8 @@ def test_minions_whose_beacon_holds_another_release_give_a_status_and_an_emergen
             assert _RESTART in refusal and "`salt-call --local pacemaker.move NODE`" in refusal, refusal
         # Since that sync the minions can load none of hadb's functions.
         assert _status(lab) == (first, {first, second})
-        assert "not read" not in lab.runner("history") and "history" in lab.runner("history")
-        assert (
-            "not in it" not in (report := lab.runner("report", "/tmp/other-code", "hours=1"))
-            and report["files"]
-        )
+        assert list(lab.runner("history")) == ["history"]
+        assert sorted(lab.runner("report", "/tmp/other-code", "hours=1")) == ["archive", "files"]
         lab.ask(first, f"salt-call --local pacemaker.move {second}", timeout=ORCHESTRATION_SECONDS)
         assert wait_whole(lab).home("db-server") == second
         assert f"database on {second}" in _next_event(lab, first, tmp_path / "event")

@@ -449,11 +449,11 @@ def test_the_first_argument_of_version_1_is_still_test(master):
 def test_a_node_that_could_not_take_over_ends_salt_run_with_1(master):
     master.facts = whole()
     master.facts["db2"]["unfit"] = [
-        {"found": "LUN 3600 is not there", "remedy": "`multipath -ll`", "warning": False}
+        {"code": "lun-lost", "found": "LUN 3600 is not there", "remedy": "`multipath -ll`", "warning": False}
     ]
     shown = master.runner.verify()
     assert (shown["takeover"], shown["retcode"]) == (
-        "db2, takeover: LUN 3600 is not there. What to do: `multipath -ll`",
+        "db2, lun-lost: LUN 3600 is not there. What to do: `multipath -ll`",
         1,
     )
 

@@ -20,8 +20,13 @@ STANDBY = {
     "remedy": "`crm node online db2`",
     "warning": False,
 }
-PATH = {"found": "LUN 3600 has 1 of 2 paths", "remedy": "`multipath -ll`", "warning": True}
-BMC = {"found": "its BMC has a different password", "remedy": "correct it", "for": "db1"}
+PATH = {
+    "code": "path-lost",
+    "found": "LUN 3600 has 1 of 2 paths",
+    "remedy": "`multipath -ll`",
+    "warning": True,
+}
+BMC = {"code": "bmc-login", "found": "its BMC has a different password", "remedy": "correct it", "for": "db1"}
 
 
 def test_nothing_is_said_of_a_healthy_pair():
@@ -32,11 +37,11 @@ def test_each_reason_is_told_once_and_a_standby_is_a_warning():
     facts = whole()
     facts["db1"]["unfit"], facts["db2"]["unfit"] = [BMC], [STANDBY, PATH, BMC, BMC]
     assert report(findings(facts)) == snapshot(
-        "db1, takeover: its BMC has a different password. What to do: correct it"
+        "db1, bmc-login: its BMC has a different password. What to do: correct it"
     )
     assert report(warnings(facts)) == snapshot("""\
 db2, standby: the node is in standby. What to do: `crm node online db2`
-db2, takeover: LUN 3600 has 1 of 2 paths. What to do: `multipath -ll`\
+db2, path-lost: LUN 3600 has 1 of 2 paths. What to do: `multipath -ll`\
 """)
 
 
