@@ -25,6 +25,7 @@ _SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin",
 _TIMED_OUT = 124  # as timeout(1) has it
 # Every exit code but that of a timeout, which tells nothing.
 ANY_ANSWER = frozenset(range(256)) - {_TIMED_OUT}
+_WITH_CALLER = ("setpriv", "--pdeathsig", "KILL")
 _DYING = 5  # s that a Salt job waits for a program that it has killed
 
 # The programs that are asked only once for the same thing, and what they said; a thread of its own has its own.
@@ -126,10 +127,13 @@ def start(
     stdin: int | IO[Any] = subprocess.PIPE,
     stdout: int | IO[Any] = subprocess.PIPE,
     stderr: int | IO[Any] = subprocess.PIPE,
+    bufsize: int = -1,
+    ends_with_caller: bool = False,
 ) -> subprocess.Popen[bytes]:
     """Start a program as :func:`run` does, for a caller that streams to or from it. Raises OSError if it cannot.
 
-    It stays in the caller's process group, so that Ctrl-C reaches it.
+    It stays in the caller's process group, so that Ctrl-C reaches it. With ``ends_with_caller`` the kernel kills it
+    when the caller ends.
     """
     # Python's gettext obeys LANGUAGE even in the C locale.
     variables = {**os.environ, "PATH": _search_path(), **LOCALE, "LANGUAGE": "C", **(env or {})}
@@ -137,13 +141,14 @@ def start(
     variables.pop("NOTIFY_SOCKET", None)
     return subprocess.Popen(
         # YAML makes a number of a name that has only digits, in the pillar and on Salt's command line.
-        [str(word) for word in argv],
+        [str(word) for word in (*(_WITH_CALLER if ends_with_caller else ()), *argv)],
         env={name: str(value) for name, value in variables.items()},
         # `salt-call` may be typed on the database's volume. A program that stays there would keep it mounted.
         cwd="/",
         stdin=stdin,
         stdout=stdout,
         stderr=stderr,
+        bufsize=bufsize,
     )
 
 

@@ -58,7 +58,7 @@ def test_certificates_of_two_authorities_are_told():
     assert warnings(facts) == []
 
 
-READY = {"ready": True, "node": "db2", "obstacles": []}
+READY = {"ready": True, "node": "db2", "obstacles": [], "findings": []}
 HELD = {"ready": False, "node": "db2", "obstacles": [STANDBY]}
 LOST = "unknown: last seen on db1, which is lost and not fenced yet"
 
@@ -138,7 +138,7 @@ def test_a_line_without_a_known_cause_says_where_to_look():
         headline(cluster(), "stopped", READY, [])
         == "DOWN: the database is stopped; see nodes (docs/runbook.md#the-database-does-not-start)"
     )
-    untold = {"ready": False, "node": "db2", "obstacles": []}
+    untold = {"ready": False, "node": "db2", "obstacles": [], "findings": []}
     assert headline(cluster(), "db1", untold, []).endswith("db2 cannot take over: `salt-run hadb.verify`")
 
 

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import io
 import json
 import re
+import subprocess
 import tempfile
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from hadb_core import files, restic_url, secret_values
+from hadb_core import files, process, restic_url, secret_values
 from hadb_core.backup.remote.known_repository import Identity
 from hadb_core.backup.store import room, timelines
 from hadb_core.errors import CommandFailed, HadbError, NotReady, Refused
@@ -233,15 +235,19 @@ def error_text(errors: str) -> str:
 
 def _until_absent(argv: list[str], **how: Any) -> dict[str, Any]:
     """Run restic for ``process.run``. Raises :class:`_Absent` at that answer: 0.18 asks for a bucket for 15 minutes."""
-    with room.ending_with_hadb(argv, how["env"]) as program:
+    with process.start(argv, env=how["env"], stdin=subprocess.DEVNULL, ends_with_caller=True) as program:
         assert program.stdout and program.stderr
         errors = ""
-        for line in program.stderr:
+        for line in io.TextIOWrapper(program.stderr, encoding="utf-8", errors="replace"):
             if _NOT_THERE.search(line):
                 program.kill()
                 raise _Absent(line)
             errors += line
-        return {"stdout": program.stdout.read(), "stderr": errors, "retcode": program.wait()}
+        return {
+            "stdout": program.stdout.read().decode(errors="replace"),
+            "stderr": errors,
+            "retcode": program.wait(),
+        }
 
 
 def _ssh(remote: Remote, secrets: Path) -> list[str]:

@@ -30,7 +30,7 @@ from hadb_core.database.db_processes import BACKUP_LOCK, TABLE_LOCK, Process
 from hadb_core.effects import db_client
 from hadb_core.errors import HadbError, NotReady, Refused, Unreadable
 from hadb_core.findings import first_few
-from hadb_core.process import RunAll, directly, run
+from hadb_core.process import RunAll, directly, run, start
 
 _SLOWEST = 10 << 20  # bytes a second while clients are busy
 _PATIENCE = 1800  # s; a larger database is copied faster than that
@@ -292,8 +292,7 @@ def _pump(source: int, sink: int, guard: _Guard, pace: float, meter: progress.Me
 @contextlib.contextmanager
 def _process(argv: list[str], errors: IO[bytes]) -> Iterator[subprocess.Popen[bytes]]:
     """Run a program that ends with this block, and with this process. One that a share holds is not awaited."""
-    bound = ["setpriv", "--pdeathsig", "KILL", *argv]
-    process = subprocess.Popen(bound, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
+    process = start(argv, stderr=errors, bufsize=0, ends_with_caller=True)
     try:
         yield process
     finally:

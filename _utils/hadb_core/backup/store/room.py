@@ -7,13 +7,13 @@ import os
 import shutil
 import subprocess
 import threading
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from hadb_core import files
 from hadb_core.errors import Refused
-from hadb_core.process import RunAll
+from hadb_core.process import RunAll, start
 
 # A twentieth of a filesystem stays free, within these bytes.
 _LEAST_RESERVE, _MOST_RESERVE = 64 << 20, 2 << 30
@@ -97,25 +97,13 @@ def watched(disks: Sequence[Disk], stop: Callable[[], object]) -> Iterator[None]
             raise shortages[0] from None
 
 
-def ending_with_hadb(argv: Sequence[str], env: Mapping[str, str]) -> subprocess.Popen[str]:
-    """Start a program that the kernel kills when this process ends, with pipes for its output and its errors."""
-    return subprocess.Popen(
-        ["setpriv", "--pdeathsig", "KILL", *argv],
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        env={**os.environ, **env},
-        encoding="utf-8",
-        errors="replace",
-    )
-
-
 def guarded(*disks: Disk) -> RunAll:
     """Return what runs programs for ``process.run`` without a timeout. They end with their room, and with hadb."""
 
     def run_all(argv: list[str], **how: Any) -> dict[str, Any]:
-        with ending_with_hadb(argv, how["env"]) as program, watched(disks, program.kill):
-            out, err = program.communicate()
+        program = start(argv, env=how["env"], stdin=subprocess.DEVNULL, ends_with_caller=True)
+        with program, watched(disks, program.kill):
+            out, err = (printed.decode(errors="replace") for printed in program.communicate())
         return {"retcode": program.returncode, "stdout": out, "stderr": err}
 
     return run_all
