@@ -35,7 +35,9 @@ def lab(converged: Lab, session: Session) -> Lab:
 @pytest.fixture
 def before(tmp_path: Path) -> Path:
     """The release before, with what its wheel is built from."""
-    return released.unpack(tmp_path / "before", released.COMMITS[-1], trees=["."])
+    return released.unpack(
+        tmp_path / "before", released.COMMITS[-1], trees=["hadb", "_*", "pyproject.toml", "README.md"]
+    )
 
 
 def test_a_node_that_was_synced_with_another_release_gets_the_masters(lab: Lab, before: Path) -> None:
