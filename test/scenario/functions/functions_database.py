@@ -19,7 +19,8 @@ def _shows(sql: str, wanted: str) -> str:
 
 CONTENT = (
     Call("dbcontent.access", ACTIVE, {"apply": True, "close": "hadb_test"},
-         lambda a, k: list(a["changes"]) == ["account hadb_test@%"] and "nova@%" in a["accounts"]["pillar"],
+         lambda a, k: set(a["changes"]) == {"account hadb_test@%", "keeper of hadb_test@%"}
+         and "nova@%" in a["accounts"]["pillar"],
          before=f"{_SQL} \"CREATE USER hadb_test IDENTIFIED BY 'lab-only'\"",
          shows=_shows("SELECT JSON_VALUE(Priv, '$.account_locked') IN ('1', 'true') FROM mysql.global_priv "
                       "WHERE User = 'hadb_test'", "1"),

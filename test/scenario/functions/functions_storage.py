@@ -31,7 +31,8 @@ modprobe loop; truncate -s 64M $SCRATCH/disk
 vgcreate -q $VG $(losetup --find --show $SCRATCH/disk) >/dev/null"""
 # Shell: the partition and its physical volume end in the middle of the spare LUN.
 _SHORTENED = """pvresize -q -y --setphysicalvolumesize 512M $PART
-parted ---pretend-input-tty $LUN resizepart 1 600MiB Yes; kpartx -u -n -p -part $LUN"""
+printf 'Yes\\nYes\\n' | parted ---pretend-input-tty $LUN resizepart 1 600MiB; kpartx -u -n -p -part $LUN
+[ $(blockdev --getsize64 $PART) -lt 700000000 ]"""
 # Shell: the spare LUN holds nothing again, and no trace of it is left on the node.
 _CLEAN = """umount $MNT; rmdir $MNT
 vgchange -q -ay $VG; wipefs -q -a /dev/$VG/*; vgremove -q -ff -y $VG
