@@ -115,8 +115,7 @@ def published() -> Mapping[str, Mapping[str, str]]:
     for kind in found:
         for part in map(reference.read, (ROOT / kind).glob("*.py")):
             for entry in part.entries:
-                for name in (part.name, *part.also):
-                    found[kind][f"{name}.{entry.name.partition('.')[2]}"] = entry.arguments
+                found[kind][f"{part.name}.{entry.name.partition('.')[2]}"] = entry.arguments
     return found
 
 

@@ -48,7 +48,6 @@ class Part(NamedTuple):
 
     kind: str
     name: str
-    also: tuple[str, ...]
     text: str
     entries: tuple[Entry, ...]
 
@@ -77,8 +76,7 @@ def read(path: Path) -> Part:
         for node in tree.body
         if isinstance(node, ast.FunctionDef) and not node.name.startswith("_")
     )
-    also = tuple(_constant(set_to, "__virtual_aliases__", ()))
-    return Part(kind, name, also, ast.get_docstring(tree) or "", tuple(entries))
+    return Part(kind, name, ast.get_docstring(tree) or "", tuple(entries))
 
 
 def pages(root: Path = ROOT) -> dict[str, str]:
@@ -132,11 +130,8 @@ def _page(name: str, parts: list[Part]) -> str:
         if not any(part.entries for part in these):
             continue
         lines += [f"## {title}", "", f"Called {where}.", ""]
-        # The first file introduces the module. The others say how its source is split, unless they add a name.
-        for part in (these[0], *(other for other in these[1:] if other.also and other.entries)):
-            lines += [markdown(part.text), ""]
-            if part.also:
-                lines += [f"Also under the name `{'`, `'.join(part.also)}`.", ""]
+        # The first file introduces the module. The others say how its source is split.
+        lines += [markdown(these[0].text), ""]
         lines += _entries(entry for part in these for entry in part.entries)
     return "\n".join(lines)
 

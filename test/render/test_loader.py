@@ -33,15 +33,6 @@ def public_functions(folder):
 EVERY = [(kind, name) for kind, folder in KINDS.items() for name in public_functions(folder)]
 
 
-def other_names(folder):
-    """Yield ``alias.function`` for every function of a file that Salt knows by other names too."""
-    for path in sorted(ROOT.glob(f"{folder}/*.py")):
-        tree = ast.parse(path.read_text())
-        values = {node.targets[0].id: node.value for node in tree.body if isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name)}
-        for alias in ast.literal_eval(values["__virtual_aliases__"]) if "__virtual_aliases__" in values else ():
-            yield from (f"{alias}.{node.name}" for node in tree.body if isinstance(node, ast.FunctionDef) and node.name[0] != "_")
-
-
 @pytest.fixture(scope="session")
 def loaded(minion, master):
     """``{kind: the loader's functions}``."""
@@ -63,11 +54,6 @@ def test_a_sync_hands_out_every_file(minion, master):
 @pytest.mark.parametrize(("kind", "name"), EVERY)
 def test_function_loads(loaded, kind, name):
     assert name in loaded[kind]
-
-
-@pytest.mark.parametrize("name", other_names("_modules"))
-def test_a_function_keeps_its_older_names(loaded, name):
-    assert name in loaded["modules"]
 
 
 @pytest.mark.parametrize("kind", list(KINDS))

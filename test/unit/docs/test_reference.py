@@ -71,14 +71,13 @@ def test_every_function_has_its_place_in_the_index(tmp_path: Path) -> None:
         (tmp_path / kind).mkdir()
     module = tmp_path / "_modules/thing_write.py"
     module.write_text(
-        '"""Things."""\n__virtualname__ = "thing"\n__virtual_aliases__ = ("thing_write",)\n__func_alias__ = {"set_": "set"}\n'
+        '"""Things."""\n__virtualname__ = "thing"\n__func_alias__ = {"set_": "set"}\n'
         'def set_(value, *, force=False):\n    """Set it. Safe."""\ndef _hidden():\n    """No."""\n'
     )
     made = reference.pages(tmp_path)
     assert set(made) == {"README.md", "thing.md"}
     assert "| [`thing.set`](thing.md#thingset) | Set it. |" in made["README.md"]
     assert "`thing.set(value, *, force=False)`" in made["thing.md"]
-    assert "Also under the name `thing_write`." in made["thing.md"]
     assert "hidden" not in made["thing.md"]
 
 
