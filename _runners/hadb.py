@@ -12,7 +12,7 @@ If the master manages several clusters, select one with ``cluster=NAME``.
 import datetime
 import functools
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import hadb_clusters
@@ -207,8 +207,13 @@ def _status(cluster: str | None) -> dict[str, Any]:
         "findings": headline.findings(*seen) + listing.entries(absent(settings["nodes"], facts), WARNING),
         **({"offsite": tables.offsite(facts.get(where, {}).get("offsite"), time.time())} if offsite else {}),
     }
-    code = headline.code(summary)
-    found = hadb_salt.shown(__opts__, "hadb.status", found, functools.partial(tables.status, found))
+    return _shown_status(found, summary, functools.partial(tables.status, found))
+
+
+def _shown_status(found: dict[str, Any], line: str, text: Callable[[], str]) -> dict[str, Any]:
+    """Return the status for a terminal or a program, with the exit code that its line stands for."""
+    code = headline.code(line)
+    found = hadb_salt.shown(__opts__, "hadb.status", found, text)
     return _failed(found, code) if code else found
 
 
@@ -225,9 +230,7 @@ def _status_by_line(line: str, untold: Sequence[Finding]) -> dict[str, Any]:
         "nodes": {one.node: f"{one.found}: {one.remedy}" for one in untold},
         "findings": listing.entries(untold, WARNING),
     }
-    found = hadb_salt.shown(__opts__, "hadb.status", found, lambda: f"{line}\n{report(untold)}")
-    code = headline.code(line)
-    return _failed(found, code) if code else found
+    return _shown_status(found, line, lambda: f"{line}\n{report(untold)}")
 
 
 @_command

@@ -162,8 +162,10 @@ class Master:
             how = {"python_shell": False, "output_loglevel": "quiet"}
             printed = self.send("cmd.run_stdout", [argv], how, broken).found if broken else {}
             for node, text in printed.items():
-                answered.found[node] = json.loads(text)["local"]
-                del answered.failed[node]
+                # A site's own grain or module may print there too. The minion's failure then stands.
+                with contextlib.suppress(json.JSONDecodeError):
+                    answered.found[node] = json.loads(text)["local"]
+                    del answered.failed[node]
             return answered
 
         return call

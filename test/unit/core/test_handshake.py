@@ -116,6 +116,11 @@ def test_the_history_is_read_where_a_minion_can_load_no_function(nodes, run):
     assert nodes.asked[-1][2]["arg"][0][-2:] == ["hadb.said", "2"]
 
 
+def test_a_salt_call_that_prints_no_json_leaves_the_minions_own_failure(nodes, run):
+    nodes.answers |= {"hadb_said": both(NOT_LOADED), "cmd_run_stdout": both("reading the rack's number")}
+    assert "it has no function" in run("hadb_history", "history", days=2)["error"]
+
+
 def test_a_master_that_is_behind_its_file_server_syncs_nobody_and_names_itself(nodes, run):
     nodes.answers["hadb_facts"] = {"db1": CURRENT, "db2": {"release": "9.0.0"}}
     nodes.outdated = ["utils/hadb_core/__init__.py"]
