@@ -6,8 +6,8 @@ OpenSSL judges, by a handshake in memory.
 from __future__ import annotations
 
 import contextlib
-import os
 import ssl
+import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypedDict
 
@@ -182,8 +182,8 @@ def _absent_issuers(certificates: Sequence[str]) -> list[str]:
 
 @contextlib.contextmanager
 def _in_memory(text: str) -> Iterator[str]:
-    """Give the path of a file that is on no disk."""
-    with os.fdopen(os.memfd_create("hadb"), "w", encoding="utf-8") as file:
+    """Give the path of a file that is on no disk. The Python of Salt's onedir packages has no ``os.memfd_create``."""
+    with tempfile.TemporaryFile("w", encoding="utf-8", dir="/dev/shm") as file:
         file.write(text)
         file.flush()
         yield f"/proc/self/fd/{file.fileno()}"

@@ -47,6 +47,13 @@ def test_each_fault_is_named_once_and_without_the_key(wrong, told):
     assert told in found and SERVER.key.splitlines()[1] not in found
 
 
+def test_the_key_is_judged_by_a_python_without_files_that_have_no_name(monkeypatch):
+    """As that of Salt's onedir packages."""
+    monkeypatch.delattr("os.memfd_create", raising=False)
+    monkeypatch.setattr("tempfile._O_TMPFILE_WORKS", False)
+    assert faults(GOOD, NAMES) == []
+
+
 def test_a_missing_name_is_told_with_those_that_it_has():
     (found,) = faults(GOOD, ["10.20.0.50", "10.20.0.51"])
     assert (
