@@ -5,7 +5,7 @@ from typing import Any
 
 import hadb_look
 from hadb_core import arguments
-from hadb_core.ops import existing_cluster, history, network, node, support_data, survey, system
+from hadb_core.ops import apt, existing_cluster, history, network, node, support_data, survey
 from hadb_core.ops import facts as facts_ops
 from hadb_core.orch import due
 from hadb_core.settings import Document
@@ -107,9 +107,26 @@ def duty() -> node.OnceOnly:
     return node.once_only(host(globals()))
 
 
-def half_installed() -> bool:
+def packages() -> list[str]:
     """
-    Internal. Return whether an installation was interrupted, so that dpkg refuses to go on by itself.
+    Internal. Return the packages that this node needs by its pillar.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' hadb.packages
+    """
+    return apt.needed(host(globals()))
+
+
+@arguments.checked
+def half_installed(progress: bool = False) -> bool:
+    """
+    Internal. Return whether an installation was interrupted. One that is under way is waited for, up to ten minutes.
+
+    progress
+        Tell the master what is waited for.
 
     CLI Example:
 
@@ -117,7 +134,24 @@ def half_installed() -> bool:
 
         salt '*' hadb.half_installed
     """
-    return system.half_installed(host(globals()))
+    return apt.half_installed(host(globals()), progress)
+
+
+@arguments.checked
+def simulated_upgrade(progress: bool = False) -> apt.Upgrade:
+    """
+    Internal. Refresh apt's lists, and return what ``apt-get dist-upgrade`` would install and remove.
+
+    progress
+        As for ``hadb.half_installed``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt '*' hadb.simulated_upgrade
+    """
+    return apt.simulated_upgrade(host(globals()), progress)
 
 
 @arguments.checked

@@ -105,7 +105,8 @@ def maintain(
     upgrade
         Put the node in standby, upgrade its packages, reboot it and bring it online. Without ``node``, hadb
         upgrades both in turn, with one switchover. It skips a node that is up to date. If it is interrupted,
-        run it again.
+        run it again. The upgrade is simulated first, also in a dry run: hadb refuses one that would remove a package
+        that it needs, or install a newer Salt than the master's.
     major
         Allow a newer server series, which cannot be undone. hadb makes a backup first, if backups are on, and
         runs ``mariadb-upgrade`` at the end.
@@ -241,7 +242,9 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool, force: bool)
     """Upgrade and reboot nodes one after the other, each only where something waits for that."""
     cut_off = pair.emptied if pair.emptied and hadb_upgrade.is_under_way(pair, pair.emptied) else ""
     held = "" if cut_off else pair.emptied
-    offered = {node: hadb_upgrade.waiting(pair, node) for node in nodes}
+    foreseen = {node: hadb_upgrade.simulate(pair, node) for node in nodes}
+    removed = {node: upgrade["removed"] for node, upgrade in foreseen.items() if upgrade["removed"]}
+    offered = {node: hadb_upgrade.waiting(pair, node, foreseen[node]) for node in nodes}
     waiting = {node: list(packages) for node, packages in offered.items()}
     due = [node for node in nodes if waiting[node] or node == cut_off]
     series = hadb_upgrade.new_series(pair, offered)
@@ -250,6 +253,7 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool, force: bool)
         return {
             "result": "nothing was changed",
             "waiting": waiting,
+            **({"would be removed": removed} if removed else {}),
             **({"needs major=True": str(series), **warned} if series else {}),
         }
     if not due:
@@ -274,12 +278,15 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool, force: bool)
     saved = _backup(pair) if series else {}
     if "retcode" in saved:
         return saved
-    done: dict[str, Any] = {"upgraded": waiting, **saved, **warned}
+    done: dict[str, Any] = {"upgraded": waiting, **({"removed": removed} if removed else {}), **saved, **warned}
     if held:
         hadb_upgrade.carry_out(pair, held)
         return {"result": f"{held} stays in standby until `salt-run hadb.maintain {held} done=True`", **done}
     for node in due:
         if waiting[node]:
+            if node != due[0]:
+                # While the first node was upgraded, this one's apt may have got new lists, or work.
+                hadb_upgrade.simulate(pair, node)
             hadb_upgrade.mark(pair, node, under_way=True)
             done |= pair.move(pair.other(node), "hadb.maintain", force) if node == pair.active else {}
             pair.do(moves_ops.standby)(node)

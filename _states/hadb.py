@@ -1,7 +1,7 @@
 """Conditions of the whole cluster.
 
-``pillar_valid``, ``changes_kept`` and ``node_reported`` run on a node; the others run on the master inside an
-orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
+``pillar_valid``, ``changes_kept``, ``node_reported`` and those about packages run on a node; the others run on the master
+inside an orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 """
 
 from pathlib import Path
@@ -12,6 +12,7 @@ from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
+from hadb_core.ops import apt, service_policy
 from hadb_core.ops import cib_adoption, corosync, corosync_key, existing_cluster, facts, system
 from hadb_core.ops import node as node_ops
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
@@ -109,27 +110,72 @@ def _lock() -> Path:
     return turn.path(__opts__["cachedir"], documents.minion_ids(master_of(globals()).document()).values())
 
 
+def apt_idle(name: str) -> StateResult:
+    """
+    No apt or dpkg is at work on this node: one that is, is waited for, up to ten minutes. A dry run only names it.
+
+    .. code-block:: yaml
+
+        hadb apt is free:
+          hadb.apt_idle: []
+    """
+    holder = apt.lock_holder()
+    if holder and __opts__["test"]:
+        return _ret(name, True, f"A real run would first wait for {holder}")
+    try:
+        waited_for = apt.wait_for_lock(host(globals()).progress)
+    except HadbError as error:
+        return _ret(name, False, str(error))
+    return _ret(name, True, f"Waited for {waited_for}" if waited_for else "No apt or dpkg is at work")
+
+
 def packages_whole(name: str) -> StateResult:
     """
-    No installation was left half-done; one that a power cut interrupted is finished.
+    No installation was left half-done; one that a power cut interrupted is finished, and one that runs is waited for.
 
     .. code-block:: yaml
 
         hadb packages are whole:
           hadb.packages_whole: []
     """
+    was_busy = apt.lock_holder()
+    idle = apt_idle(name)
+    # What a running dpkg will leave cannot be foreseen.
+    if not idle["result"] or (was_busy and __opts__["test"]):
+        return idle
 
     def plan() -> Plan:
-        if system.half_installed(host(globals())):
-            return Plan((Step("finish_installation", "packages", "half installed", "installed"),))
-        return Plan()
+        is_broken = apt.half_installed(host(globals()))
+        steps = (Step("finish_installation", "packages", "half installed", "installed"),) if is_broken else ()
+        return Plan(steps, (idle["comment"],) if was_busy else ())
 
     return converge(
         name,
         plan=plan,
-        apply=lambda steps: carry_out(host(globals()), system, steps),
+        apply=lambda steps: carry_out(host(globals()), apt, steps),
         test=__opts__["test"],
         done="No installation was left half-done",
+    )
+
+
+def policy_in_force(name: str, guard: bool = True) -> StateResult:
+    """
+    Packages ask the site's own ``policy-rc.d``, if there is one, before they start or stop a service.
+
+    guard
+        hadb's guard answers first, and forbids that for the cluster and the database. False takes it away.
+
+    .. code-block:: yaml
+
+        hadb keeps packages from starting cluster and database:
+          hadb.policy_in_force: []
+    """
+    return converge(
+        name,
+        plan=lambda: service_policy.plan(host(globals()), guard, Path(__opts__["cachedir"], "file_backup")),
+        apply=lambda steps: carry_out(host(globals()), service_policy, steps),
+        test=__opts__["test"],
+        done=f"Packages ask {'the guard of hadb, then' if guard else 'only'} the site's policy, if there is one",
     )
 
 

@@ -5,9 +5,11 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
+import salt.version
+
 from hadb_core.database import db_config, db_facts
 from hadb_core.errors import HadbError, Refused
-from hadb_core.ops import server, server_online, system
+from hadb_core.ops import apt, server, server_online
 from hadb_core.waiting import polls
 from hadb_pair import BOOTED, Pair, Silent, say
 
@@ -18,7 +20,7 @@ _PACKAGES = "/var/lib/dpkg/status"
 _UNDER_WAY = "/etc/hadb/upgrading"
 _SERVER = re.compile(r"(mariadb|mysql|mysql-community)-server(-core)?(-[\d.]+)?")
 _BOOT = "/proc/sys/kernel/random/boot_id"
-_UNIT = "hadb-upgrade.service"
+_UNIT = apt.UPGRADE_UNIT
 _INSTALLED = 7200  # s for a whole release
 _POLL = 10  # s; each job of the minion takes CPU time from apt
 # systemd does all of it, up to the reboot: an update of Salt ends the job of the minion that has asked.
@@ -33,9 +35,9 @@ _UPGRADE = (
     # The daemons of one release of Pacemaker must not start the programs of another.
     "--property=ExecStartPre=systemctl stop pacemaker corosync",
     # An earlier run may have been cut off.
-    "--property=ExecStartPre=-dpkg --force-confold --force-confdef --configure --pending",
+    f"--property=ExecStartPre=-{' '.join(apt.DPKG)} --configure --pending",
     "--property=SuccessAction=reboot",
-    *("apt-get", "--quiet", "--yes", "--fix-broken", "dist-upgrade"),
+    *apt.DIST_UPGRADE,
     *("--option=Dpkg::Options::=--force-confold", "--option=Dpkg::Options::=--force-confdef"),
 )
 # Since this series new tables get another collation.
@@ -52,10 +54,37 @@ class MajorUpgrade(NamedTuple):
         return "from {}.{} to {}.{}".format(*self.old, *self.new)
 
 
-def waiting(pair: Pair, node: str) -> dict[str, str]:
+def simulate(pair: Pair, node: str) -> apt.Upgrade:
+    """Return what an upgrade would do to a node, once its apt is free. Raises Refused where that would harm it."""
+    foreseen = pair.watch(apt.simulated_upgrade, node)()
+    needed = foreseen["removed_but_needed"]
+    if needed:
+        raise Refused(
+            f"the upgrade of {node} would remove {', '.join(needed)}, which hadb needs "
+            f"(all that it would remove: {', '.join(foreseen['removed'])})",
+            "`apt-get --simulate -o Debug::pkgProblemResolver=yes dist-upgrade` there says why. Correct apt's sources, "
+            f"or keep what is installed with `apt-mark hold {' '.join(needed)}`; "
+            "if another package takes the place of one, name it under hadb:packages",
+        )
+    minion, master = foreseen["new_versions"].get("salt-minion", ""), salt.version.__version__
+    if _salt_release(minion) > _salt_release(master):
+        raise Refused(
+            f"the upgrade of {node} would install salt-minion {minion}, and Salt supports no minion that is newer "
+            f"than its master, which has {master}",
+            f"upgrade the master first, or run `apt-mark hold salt-minion salt-common` on {node}",
+        )
+    return foreseen
+
+
+def _salt_release(version: str) -> tuple[int, ...]:
+    """Return ``(3006, 9)`` for Salt's ``3006.9`` and for a package's ``1:3006.9+dfsg-2``."""
+    found = re.match(r"(?:\d+:)?(\d+)(?:\.(\d+))?", version)
+    return tuple(map(int, found.groups("0"))) if found else ()
+
+
+def waiting(pair: Pair, node: str, foreseen: apt.Upgrade) -> dict[str, str]:
     """Return what a node waits for: new versions by package, and :data:`REBOOT` where some were installed since it has started."""
-    packages = dict(sorted(pair.salt(node, "pkg.list_upgrades", dist_upgrade=True).items()))
-    return packages | ({REBOOT: ""} if _needs_reboot(pair, node) else {})
+    return foreseen["new_versions"] | ({REBOOT: ""} if _needs_reboot(pair, node) else {})
 
 
 def new_series(pair: Pair, offered: Mapping[str, Mapping[str, str]]) -> MajorUpgrade | None:
@@ -108,14 +137,15 @@ def refuse_unfinished(pair: Pair, node: str) -> None:
     """Raise Refused where a node's packages are still being installed, are half installed, or wait for their reboot."""
     again = f"`salt-run hadb.maintain {node} upgrade=True` finishes that"
     try:
-        is_broken = pair.do(system.half_installed, node)()
+        # First, because hadb's own upgrade holds apt's lock until the reboot.
+        if is_under_way(pair, node) and (_state(pair, node) != "inactive" or _needs_reboot(pair, node)):
+            raise Refused(f"the upgrade of {node} did not finish with a reboot", again)
+        is_broken = pair.watch(apt.half_installed, node)()
     except Silent:
         # It may just boot, and the cluster tells whether it could take over.
         return
     if is_broken:
         raise Refused(f"{node} has packages that are half installed", again)
-    if is_under_way(pair, node) and (_state(pair, node) != "inactive" or _needs_reboot(pair, node)):
-        raise Refused(f"the upgrade of {node} did not finish with a reboot", again)
 
 
 def carry_out(pair: Pair, node: str) -> None:

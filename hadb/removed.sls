@@ -53,8 +53,11 @@ hadb leaves {{ unit }} to its package:
   service.unmasked:
     - name: {{ unit }}
 {% endfor %}
+hadb leaves the site its policy-rc.d:
+  hadb.policy_in_force:
+    - guard: False
 {% for path in (
-    "/usr/sbin/policy-rc.d", "/etc/apt/apt.conf.d/99zz-hadb", "/etc/needrestart/conf.d/hadb.conf", "/usr/sbin/hadb-status", "/usr/sbin/fence_hadb", "/usr/sbin/fence_hadb_reservation",
+    "/etc/apt/apt.conf.d/99zz-hadb", "/etc/needrestart/conf.d/hadb.conf", "/usr/sbin/hadb-status", "/usr/sbin/fence_hadb", "/usr/sbin/fence_hadb_reservation",
     "/usr/sbin/fence_hadb_sbd", "/etc/systemd/system/user.slice.d/hadb.conf", "/usr/lib/hadb", "/usr/lib/ocf/resource.d/hadb",
     "/etc/corosync/corosync.conf", "/etc/corosync/authkey", "/var/lib/corosync/ringid_1", "/var/lib/corosync/ringid_2", "/run/corosync-ringid", "/etc/corosync/qdevice/net/nssdb",
     "/etc/network/interfaces.d/hadb-heartbeat", "/etc/netplan/90-hadb-heartbeat.yaml", "/etc/systemd/system/sbd.service.d/hadb.conf", "/etc/udev/rules.d/90-hadb-softdog.rules",

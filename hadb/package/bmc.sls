@@ -11,8 +11,13 @@ include:
   - hadb.fencing.redfish
 {% endif %}
 
+hadb apt is free for what asks BMCs:
+  hadb.apt_idle: []
+
 hadb can ask BMCs:
   pkg.installed:
     - pkgs: {{ wanted | json }}
     - install_recommends: False
+    - require:
+      - hadb: hadb apt is free for what asks BMCs
 {% endcall %}

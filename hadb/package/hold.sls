@@ -1,20 +1,14 @@
 # Keeps packages from starting, stopping or restarting the cluster and the database, at installation and at every
 # later upgrade: that is Pacemaker's business. Scope: node. Safe to run again.
 # invoke-rc.d and deb-systemd-invoke ask policy-rc.d, needrestart its own configuration; everything that is not named there
-# goes on as usual.
+# goes on as the site has it.
 {% from "hadb/node.jinja" import on_a_node with context %}
 {% call on_a_node() %}
 include:
   - hadb.pillar
 
 hadb keeps packages from starting cluster and database:
-  file.managed:
-    - name: /usr/sbin/policy-rc.d
-    - source: salt://hadb/files/policy-rc.d
-    - mode: '0755'
-    - user: root
-    - group: root
-    - backup: minion
+  hadb.policy_in_force:
     - require:
       - hadb: hadb pillar is valid
 

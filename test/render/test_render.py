@@ -203,6 +203,15 @@ def test_everything_that_is_installed_is_taken_away_again(minion):
     assert {name for name in files if not any(f"{name}/".startswith(f"{place}/") for place in gone)} == set()
 
 
+@pytest.mark.parametrize("mount_point", ["/dbmnt", "/proc"], ids=["free", "mounted"])
+def test_clean_is_removed_with_its_guards(minion, mount_point):
+    pillar = load("test/lab/pillar.sls")
+    pillar["hadb"]["storage"]["filesystem"] = {"mount_point": mount_point}
+    known = minion(pillar)
+    clean, removed = (known.cmd("state.show_low_sls", sls) for sls in ("hadb.clean", "hadb.removed"))
+    assert clean and [one["__id__"] for one in clean] == [one["__id__"] for one in removed]
+
+
 def test_hadb_stays_where_the_volume_is_mounted_without_a_cluster(minion):
     pillar = load("test/lab/pillar.sls")
     pillar["hadb"]["storage"]["filesystem"] = {"mount_point": "/proc"}

@@ -17,8 +17,10 @@ HARMLESS = {
     "hadb.collect": {"hours"},
     "hadb.collected": {"offset"},
     "hadb.facts": {"topics"},
+    "hadb.half_installed": {"progress"},
     "hadb.look": {"code"},
     "hadb.said": {"days"},
+    "hadb.simulated_upgrade": {"progress"},
     "hadb.surroundings": {"seconds"},
     "hadb.version": {"code", "refresh"},
 }

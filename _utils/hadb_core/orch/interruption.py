@@ -16,11 +16,10 @@ _HARMLESS = {
     "file": {"file_exists", "lstat", "read"},
     "hadb": {
         *("adoption", "answering", "collect", "collected", "facts", "half_installed"),
-        *("living", "look", "said", "surroundings", "version"),
+        *("living", "look", "said", "simulated_upgrade", "surroundings", "version"),
     },
     "ipmitool": {"known_keys", "passwords"},
     "pacemaker": {"adoption", "headline", "settled", "takeover"},
-    "pkg": {"list_upgrades"},
     "qdevice": {"status"},
     "saltutil": {"is_running", "refresh_pillar", "sync_beacons", "sync_modules", "sync_states", "sync_utils"},
     "sbd": {"ping", "status"},

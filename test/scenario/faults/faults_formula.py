@@ -30,7 +30,7 @@ kill -9 $run; wait $run
 grep -c '# drift' /etc/hadb/my.cnf"""
 _AGENTS = "/usr/lib/ocf/resource.d/hadb"
 _APPLY_SECONDS = 180.0
-_REMOVED = "hadb.removed"
+_CLEAN = "hadb.clean"
 # What says that it is hadb's: of that only what it takes to use the LUNs may be left.
 _LEFT = "grep -rlE '^# Managed by (Salt .hadb|hadb)' /etc /usr/sbin /usr/lib/ocf /usr/lib/systemd"
 _STORAGE = ("/etc/lvm/", "/etc/multipath", "/etc/initramfs-tools/hooks/hadb-multipath", "/etc/apparmor.d/")
@@ -140,17 +140,18 @@ def replace_node(stage: Stage) -> None:
 def begin_anew(stage: Stage) -> None:
     """The cluster is given up, hadb is taken off both nodes, and one run builds all of it again around the old volume."""
     lab = stage.lab
-    refused = failed(lab.sls(stage.active, _REMOVED))
+    refused = failed(lab.sls(stage.active, _CLEAN))
     assert "crm resource stop db" in "".join(refused.values()), "hadb was taken off a node whose cluster runs"
     with stage.own_work():
         lab.ask(stage.active, "crm --wait resource stop db", timeout=SEEN_SECONDS)
         for node in lab.nodes:
             lab.ask(node, "systemctl stop pacemaker corosync", timeout=SEEN_SECONDS)
         for node in lab.nodes:
-            states = lab.sls(node, _REMOVED)
+            states = lab.sls(node, _CLEAN)
             assert not failed(states) and changed(states), states
             left = lab.ask(node, f"{_LEFT} || true").stdout.split()
             assert not [path for path in left if not path.startswith(_STORAGE)], f"left on {node}: {left}"
+            assert not lab.ask(node, "dpkg-divert --list /usr/sbin/policy-rc.d").stdout.strip(), "the diversion is left"
         _orchestrated(stage)
 
 

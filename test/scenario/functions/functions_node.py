@@ -22,6 +22,13 @@ _TOPICS = [
     "clock",
 ]
 _OTHER = "lab-only-other"
+_SLOW_INSTALLATION = r"""set -e; umask 022; mkdir -p $SCRATCH/slow/DEBIAN; cd $SCRATCH/slow/DEBIAN
+printf 'Package: hadb-slow\nVersion: 1\nArchitecture: all\nMaintainer: lab\nDescription: slow\n' >control
+printf '#!/bin/sh\ntouch %s/began; sleep 30\n' $SCRATCH >postinst; chmod 755 postinst
+dpkg-deb --build $SCRATCH/slow $SCRATCH/slow.deb
+systemd-run --collect dpkg --install $SCRATCH/slow.deb
+wait_for '[ -e $SCRATCH/began ]'
+"""
 
 
 def _address(k: Known) -> dict[str, str]:
@@ -71,6 +78,12 @@ NODE = (
     Call("hadb.service_settings", PASSIVE, {}, lambda a, k: a["links"] == ["vec1", "vec2"] and a["luns"] == [k.wwid]),
     Call("hadb.interfaces", PASSIVE, {}, lambda a, k: a == {"vec1": "vec1", "vec2": "vec2", "vec0": "vec0"}),
     Call("hadb.duty", ACTIVE, {}, lambda a, k: a["here"] is True),
+    Call("hadb.packages", PASSIVE, {}, lambda a, k: {"pacemaker", "lvm2"} <= set(a)),
+    Call("hadb.simulated_upgrade", PASSIVE, {}, lambda a, k: a["removed"] == a["removed_but_needed"] == []),
+    # dpkg is at work, on a package whose postinst waits.
+    State("hadb.packages_whole", PASSIVE, {}, lambda a, k: a["result"] is True and not a["changes"] and "Waited for dpkg (process" in a["comment"],
+          before=_SLOW_INSTALLATION, shows="[ \"$(dpkg-query -W -f '${Status}' hadb-slow)\" = 'install ok installed' ]",
+          undo="dpkg --purge hadb-slow"),
     # A package is unpacked and not configured, as after a power cut.
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is True,
          before="cd $SCRATCH && apt-get -q download net-tools && dpkg --unpack net-tools_*.deb"),

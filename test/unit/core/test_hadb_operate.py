@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -53,6 +53,7 @@ class Operator:
             return self.nodes.master
 
         monkeypatch.setattr("hadb_remote.master_for", functions)
+        monkeypatch.setattr("hadb_watch.shown", lambda _opts, _minions: nullcontext())
         self.runner = load(
             "_runners/hadb_operate.py",
             opts={"cachedir": str(scratch)},
@@ -238,11 +239,17 @@ def test_a_node_is_back_when_it_could_take_over_and_everything_is_proven(
     assert "db2 cannot take over: db is banned" in operator.runner.maintain("db2", done=True)["error"]
 
 
+def simulated(new: dict[str, str], removed: tuple[str, ...] = ()) -> dict[str, Any]:
+    """Return what a node says of its upgrade."""
+    needed = [name for name in removed if name == "pacemaker"]
+    return {"new_versions": new, "removed": list(removed), "removed_but_needed": needed}
+
+
 def upgradable(operator: Operator, monkeypatch: pytest.MonkeyPatch, **packages: dict[str, str]) -> None:
     """Let nodes have these new packages, and no other reason for a reboot."""
     monkeypatch.setattr(hadb_upgrade, "_POLL", 0)
     operator.nodes.answers |= {
-        "pkg_list_upgrades": {"db1": {}, "db2": {}, **packages},
+        "hadb_simulated_upgrade": {node: simulated(packages.get(node, {})) for node in ("db1", "db2")},
         "file_lstat": both({"st_mtime": 100.0}),
         "status_uptime": both({"since_t": 200}),
         "cmd_run": both("inactive"),
@@ -273,6 +280,39 @@ def test_both_nodes_are_upgraded_with_one_switchover(
         ("pacemaker.standby", ["db1"]),
         ("pacemaker.online", ["db1"]),
     ]
+
+
+def test_what_an_upgrade_removes_is_shown_before_and_after(operator, monkeypatch):
+    upgradable(operator, monkeypatch)
+    operator.nodes.answers["hadb_simulated_upgrade"]["db2"] = simulated({"libqb2": "2"}, ("libqb1",))
+    assert operator.runner.maintain(upgrade=True, test=True)["would be removed"] == {"db2": ["libqb1"]}
+    assert operator.runner.maintain(upgrade=True)["removed"] == {"db2": ["libqb1"]}
+
+
+@pytest.mark.parametrize("test", [True, False])
+@pytest.mark.parametrize(
+    ("harmful", "remedy"),
+    [
+        (simulated({"libc6": "3"}, ("libqb1", "pacemaker")), "`apt-mark hold pacemaker`"),
+        (simulated({"salt-minion": "3007.1"}), "upgrade the master first"),
+        (simulated({"salt-minion": "1:3006.10+dfsg-1"}), "upgrade the master first"),
+    ],
+)
+def test_an_upgrade_that_would_harm_the_second_node_touches_neither(operator, monkeypatch, harmful, remedy, test):
+    monkeypatch.setattr("salt.version.__version__", "3006.9")
+    upgradable(operator, monkeypatch, db2={"salt-minion": "3006.9-2"})
+    operator.nodes.answers["hadb_simulated_upgrade"]["db1"] = harmful
+    why = operator.runner.maintain(upgrade=True, test=test)["error"]
+    assert why.startswith("the upgrade of db1 would") and remedy in why
+    assert operator.done == []
+
+
+def test_the_database_stays_where_an_upgrade_has_become_harmful_meanwhile(operator, monkeypatch):
+    upgradable(operator, monkeypatch)
+    harmless, harmful = both(simulated({"linux": "2"})), both(simulated({"linux": "3"}, ("pacemaker",)))
+    operator.nodes.answers["hadb_simulated_upgrade"] = [harmless, harmless, harmful]
+    assert "db1 would remove pacemaker" in operator.runner.maintain(upgrade=True)["error"]
+    assert ("pacemaker.online", ["db2"]) in operator.done and ("pacemaker.move", ["db2"]) not in operator.done
 
 
 def test_a_new_series_needs_consent_gets_a_backup_first_and_is_finished(operator, monkeypatch):

@@ -124,8 +124,9 @@ def test_a_disk_that_does_not_take_the_changes_is_a_failure():
 
 def test_a_half_installed_node_is_finished_once(monkeypatch):
     half = [True]
-    monkeypatch.setattr("hadb_core.ops.system.half_installed", lambda _host: half[0])
-    monkeypatch.setattr("hadb_core.ops.system.finish_installation", lambda _host: half.__setitem__(0, False))
+    monkeypatch.setattr("hadb_core.ops.apt._LOCKS", ())
+    monkeypatch.setattr("hadb_core.ops.apt.half_installed", lambda _host: half[0])
+    monkeypatch.setattr("hadb_core.ops.apt.finish_installation", lambda _host: half.__setitem__(0, False))
 
     def state(test: bool) -> Any:
         return states(FakeMaster(), test=test).packages_whole("x")

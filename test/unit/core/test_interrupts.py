@@ -66,6 +66,7 @@ class Master:
         self.nodes.own.opts["conf_file"] = ""
         monkeypatch.setattr("salt.client.get_local_client", lambda _: self)
         monkeypatch.setattr("hadb_pair.Outage", lambda *_: contextlib.nullcontext(SimpleNamespace(seconds=1)))
+        monkeypatch.setattr("hadb_watch.shown", lambda *_: contextlib.nullcontext())
         self._scratch, self.signal_at, self.is_quick = scratch, 0, False
         self._results: dict[str, Any] = {}
 

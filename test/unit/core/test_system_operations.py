@@ -7,9 +7,14 @@ from typing import Any
 import pytest
 
 from hadb_core.host import Host
-from hadb_core.ops import system
+from hadb_core.ops import apt, system
 
-_APT = "apt-get --yes --no-install-recommends"
+_APT = "apt-get --yes --option=DPkg::Lock::Timeout=600 --no-install-recommends"
+
+
+@pytest.fixture(autouse=True)
+def _not_this_machines_locks(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(apt, "_LOCKS", ())
 
 
 @pytest.mark.parametrize(
@@ -20,9 +25,9 @@ def test_a_half_installed_node_is_known_by_dpkg_s_journal_or_audit(
 ):
     for name in journal:
         (tmp_path / name).touch()
-    monkeypatch.setattr(system, "_DPKG_JOURNAL", tmp_path)
+    monkeypatch.setattr(apt, "_DPKG_JOURNAL", tmp_path)
     host = Host(run_all=lambda _argv, **_: {"retcode": 1 if audit else 0, "stdout": audit})
-    assert system.half_installed(host) is half
+    assert apt.half_installed(host) is half
 
 
 @pytest.mark.parametrize("broken", [True, False])
@@ -40,7 +45,7 @@ def test_an_interrupted_installation_is_finished(broken: bool) -> None:
         )
         return {"retcode": code, "stdout": out, "stderr": ""}
 
-    system.finish_installation(Host(run_all=run_all))
+    apt.finish_installation(Host(run_all=run_all))
     done = [" ".join(word for word in argv if not word.startswith("--force-conf")) for argv in ran]
     wanted = ["dpkg --configure -a", done[1]]
     wanted += ["dpkg --remove --force-remove-reinstreq --force-depends lvm2"] if broken else []
