@@ -278,7 +278,12 @@ def _upgrade(pair: Pair, nodes: list[str], test: bool, major: bool, force: bool)
     saved = _backup(pair) if series else {}
     if "retcode" in saved:
         return saved
-    done: dict[str, Any] = {"upgraded": waiting, **({"removed": removed} if removed else {}), **saved, **warned}
+    done: dict[str, Any] = {
+        "upgraded": waiting,
+        **({"removed": removed} if removed else {}),
+        **saved,
+        **warned,
+    }
     if held:
         hadb_upgrade.carry_out(pair, held)
         return {"result": f"{held} stays in standby until `salt-run hadb.maintain {held} done=True`", **done}

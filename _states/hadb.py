@@ -12,8 +12,16 @@ from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
-from hadb_core.ops import apt, service_policy
-from hadb_core.ops import cib_adoption, corosync, corosync_key, existing_cluster, facts, system
+from hadb_core.ops import (
+    apt,
+    cib_adoption,
+    corosync,
+    corosync_key,
+    existing_cluster,
+    facts,
+    service_policy,
+    system,
+)
 from hadb_core.ops import node as node_ops
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
 from hadb_core.outcome import StateResult, carry_out, converge

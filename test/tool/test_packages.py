@@ -1,4 +1,4 @@
-"""hadb beside the real apt, dpkg and update-alternatives: their lock, a simulated upgrade, and the site's policy-rc.d."""
+"""hadb beside the real apt and dpkg: their lock, a simulated upgrade, and the site's policy-rc.d."""
 
 from __future__ import annotations
 
@@ -39,15 +39,19 @@ try:
 except HadbError as error:
     print(json.dumps({"error": str(error)}))
 """
-# `package NAME VERSION [FIELD]` builds /srv/NAME_VERSION.deb of what is in /tmp/NAME; `offer` makes /srv apt's only source.
+# `package NAME VERSION [FIELD]` builds /srv/NAME_VERSION.deb of what is in /tmp/NAME.
+# `offer` makes /srv apt's only source.
 _SHELL = r"""
 package() {
     mkdir -p /tmp/$1/DEBIAN
-    printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: test\nDescription: test\n%b' $1 $2 "${3:+$3\n}" >/tmp/$1/DEBIAN/control
+    printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: test\nDescription: test\n%b' \
+        $1 $2 "${3:+$3\n}" >/tmp/$1/DEBIAN/control
     dpkg-deb -Znone --build /tmp/$1 /srv/$1_$2.deb >/dev/null
 }
 offer() {
-    for deb in /srv/*.deb; do dpkg-deb --field $deb; printf 'Filename: ./%s\nSize: %s\n\n' ${deb##*/} $(stat -c %s $deb); done >/srv/Packages
+    for deb in /srv/*.deb; do
+        dpkg-deb --field $deb; printf 'Filename: ./%s\nSize: %s\n\n' ${deb##*/} $(stat -c %s $deb)
+    done >/srv/Packages
     rm -f /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] copy:/srv ./' >/etc/apt/sources.list
 }
 forbid_cron() { mkdir -p ${1%/*}; printf '#!/bin/sh\ncase "$*" in *cron*) exit 101 ;; esac\n' >$1; chmod 755 $1; }
@@ -82,7 +86,9 @@ class Node:
         self._enter = ["nsenter", f"--target={init}", "--mount", "--net", "--pid", "--root", "--wd"]
 
     def _run(self, *argv: str) -> str:
-        done = subprocess.run([*self._enter, *argv], env=ENVIRONMENT, capture_output=True, text=True, timeout=180)
+        done = subprocess.run(
+            [*self._enter, *argv], env=ENVIRONMENT, capture_output=True, text=True, timeout=180
+        )
         assert not done.returncode, done
         return done.stdout
 

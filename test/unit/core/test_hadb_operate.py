@@ -298,7 +298,9 @@ def test_what_an_upgrade_removes_is_shown_before_and_after(operator, monkeypatch
         (simulated({"salt-minion": "1:3006.10+dfsg-1"}), "upgrade the master first"),
     ],
 )
-def test_an_upgrade_that_would_harm_the_second_node_touches_neither(operator, monkeypatch, harmful, remedy, test):
+def test_an_upgrade_that_would_harm_the_second_node_touches_neither(
+    operator, monkeypatch, harmful, remedy, test
+):
     monkeypatch.setattr("salt.version.__version__", "3006.9")
     upgradable(operator, monkeypatch, db2={"salt-minion": "3006.9-2"})
     operator.nodes.answers["hadb_simulated_upgrade"]["db1"] = harmful
