@@ -196,9 +196,8 @@ def adoption() -> dict[str, list[str]]:
     """
     Internal. Return what an adoption would keep, change or refuse of this node. Nothing is changed.
 
-    ``{"refused": [...], "changed": [...], "kept": [...]}``, of the CIB, corosync.conf and whether the server takes the
-    pillar's settings; where the database runs also of its mount, variables and accounts, and ``mounted`` lists the
-    mount point.
+    ``{"refused": [...], "changed": [...], "kept": [...]}``, of the CIB and corosync.conf; where the database runs
+    also of its volume group, mount, variables and accounts, and ``mounted`` lists the mount point.
 
     CLI Example:
 

@@ -46,8 +46,9 @@ def login(
     """Try to log in and return what came of it; nothing is raised when the BMC refuses or does not answer.
 
     ``{"power": "on", "cause": "", "reason": "", "remedy": ""}``. Without a login ``power`` is None, ``reason`` and
-    ``remedy`` are sentences, and ``cause`` is one of ``password``, ``account``, ``cipher``, ``privilege``, ``busy``
-    and ``silent``; over Redfish also ``system``, ``forbidden``, ``key`` and ``error``. ``privilege`` includes a BMC
+    ``remedy`` are sentences, and ``cause`` is one of ``password``, ``account``, ``cipher``, ``privilege``, ``busy``,
+    ``refused``, ``silent`` and ``unknown``; over Redfish also ``connection``, ``tls``, ``system``, ``forbidden``,
+    ``key`` and ``error``. ``reason`` ends with the words of ipmitool, curl or the BMC. ``privilege`` includes a BMC
     that lets the account in, but says that it would not cut the power.
 
     address

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import hadb_adoption
 import hadb_interrupts
 import hadb_remote
 import hadb_salt
@@ -11,7 +12,8 @@ import hadb_watch
 from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
-from hadb_core.ops import cib_adoption, existing_cluster
+from hadb_core.ops import cib_adoption
+from hadb_core.orch import preflight
 from hadb_core.orch.progress import summary
 from hadb_core.pillar import document as documents
 from hadb_core.settings import Document
@@ -20,6 +22,8 @@ from hadb_pair import say
 __virtualname__ = "hadb"
 
 _ORCHESTRATIONS = ("hadb.orch.adopt", "hadb.orch")
+# The topics of these orchestrations' preflights, but for the CIB, which is not hadb's yet.
+_PREFLIGHT = ("system", "luns", "sbd", "bmc", "cipher_zero")
 
 
 def __virtual__() -> str:
@@ -92,12 +96,8 @@ def _foreseen(master: hadb_remote.Master, settings: Document) -> dict[str, Any]:
         return {"result": "the cluster is hadb's: `salt-run hadb.deploy` does the rest"}
     if found["under_way"]:
         return {"result": "an adoption was interrupted: `salt-run hadb.adopt ... yes=True` resumes it"}
-    of_nodes = master.ask(existing_cluster.adoption, minions)().of_all()
-    fates = items.joined(of_nodes)
-    if not any(found.get(items.HAS_VOLUME) for found in of_nodes.values()):
-        raise HadbError(
-            "the database runs on no node, or not at the pillar's mount point: start it, or correct the pillar"
-        )
+    fates = hadb_adoption.fates(master)
+    fates[items.REFUSED] += map(str, preflight.check(settings, master.facts(_PREFLIGHT)))
     if fates[items.REFUSED]:
         return {**fates, "result": "nothing was changed: the cluster cannot be adopted as it is"}
     return {

@@ -56,13 +56,15 @@ def identity_present(name: str, group: str, uid: int, gid: int, home: str) -> St
     return _converge(host(globals()), name, plan, f"User {name} has uid {uid} and gid {gid}")
 
 
-def units_masked(name: str, units: list[str] | None = None) -> StateResult:
+def units_masked(name: str, units: list[str] | None = None, before_adoption: bool = False) -> StateResult:
     """Ensure that systemd can never start a database server: only Pacemaker does.
 
     name
         Any text.
     units
         Units; those of MariaDB's and MySQL's packages unless given. They need not exist yet.
+    before_adoption
+        A dry run then predicts what happens once an adoption has begun. It changes nothing in a real run.
 
     **Safety**: a server that runs under one of them is not stopped; the state fails and says how. It also fails
     where Pacemaker starts the database by one of them; ``hadb.adopt`` takes such a pair over.
@@ -75,7 +77,10 @@ def units_masked(name: str, units: list[str] | None = None) -> StateResult:
     here = host(globals())
 
     def plan() -> Plan:
-        return db_node.plan_units(server_node.units(here, units), **server_node.unit_of_cluster())
+        of_cluster = server_node.unit_of_cluster()
+        if before_adoption and __opts__["test"]:
+            of_cluster["needed"] = ""
+        return db_node.plan_units(server_node.units(here, units), **of_cluster)
 
     return _converge(here, name, plan, "No unit can start a database server")
 

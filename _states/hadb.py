@@ -7,21 +7,13 @@ inside an orchestration (``salt-run state.orchestrate hadb.orch``) and ask both 
 from pathlib import Path
 from typing import Any, cast
 
+import hadb_adoption
 from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
 from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
-from hadb_core.ops import (
-    apt,
-    cib_adoption,
-    corosync,
-    corosync_key,
-    existing_cluster,
-    facts,
-    service_policy,
-    system,
-)
+from hadb_core.ops import apt, cib_adoption, corosync, corosync_key, facts, service_policy, system
 from hadb_core.ops import node as node_ops
 from hadb_core.orch import due, preflight, progress, proofs, remote, step
 from hadb_core.outcome import StateResult, carry_out, converge
@@ -295,10 +287,9 @@ def adoptable(name: str, nodes: dict[str, str]) -> StateResult:
         found = answered.found.values()
         if any(one["under_way"] for one in found) or not any(one["goes"] for one in found):
             return _ret(name, not answered.failed, remote.describe_failures(answered.failed) or "The adoption has begun")
-        fates = master.ask(existing_cluster.adoption, nodes)()
+        refusals = hadb_adoption.fates(master)[items.REFUSED]
     except HadbError as error:
         return _ret(name, False, str(error))
-    refusals = [remote.describe_failures(fates.failed)] if fates.failed else items.joined(fates.found)[items.REFUSED]
     return _ret(name, not refusals, "\n".join([*refusals, _UNTOUCHED]) if refusals else "Nothing would be lost")
 
 

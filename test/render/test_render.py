@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
+import salt.state
 from inline_snapshot import snapshot
 
 from documents import document, load
@@ -254,6 +255,15 @@ def test_one_look_covers_all_that_a_run_applies(minion):
     assert applied == set(due.SLS)
     together = minion(load("test/lab/pillar.sls")).cmd("state.show_low_sls", ",".join(due.SLS))
     assert all(isinstance(one, dict) for one in together), together
+
+
+def test_the_preview_of_an_adoption_tries_every_state_of_a_node(minion):
+    caller = minion(load("test/lab/pillar.sls"))
+    real, foreseen = (caller.cmd("state.show_sls", sls) for sls in ("hadb", "hadb.cluster.adoption_foreseen"))
+    # Salt applies `extend` only when it runs the states.
+    foreseen, errors = salt.state.State.reconcile_extend(None, foreseen)
+    assert errors == [] and foreseen.keys() == real.keys()
+    assert {"before_adoption": True} in foreseen["hadb database is started by Pacemaker only"]["dbnode"]
 
 
 def test_an_sls_sees_the_merged_document_without_its_secrets(minion):

@@ -94,7 +94,7 @@ mkdir -p usr/lib/hadb var/log/corosync
 printf %s "$COROSYNC" >etc/corosync/corosync.conf
 printf %s "$IPMITOOL" >usr/lib/hadb/ipmitool
 chmod 755 usr/lib/hadb/ipmitool
-for name in heartbeat/LVM-activate heartbeat/Filesystem heartbeat/IPaddr2 heartbeat/mysql \
+for name in heartbeat/LVM heartbeat/LVM-activate heartbeat/Filesystem heartbeat/IPaddr2 heartbeat/mysql \
     hadb/lvm hadb/filesystem hadb/address hadb/server; do
     agent=usr/lib/ocf/resource.d/$name
     OCF_ROOT=/usr/lib/ocf chroot . /$agent meta-data >$agent.meta

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 import tempfile
 from pathlib import Path
+from typing import Any
 
 import pytest
 from chroots import AFFORDED
@@ -11,7 +13,8 @@ from cib_cluster import Cluster
 from cib_document import document
 from cib_host import with_pacemaker
 
-from hadb_core.ops import cib_adoption
+from hadb_core.adoption import of_volume
+from hadb_core.ops import cib, cib_adoption
 from hadb_core.pacemaker.cib_wanted import wanted
 from support import load
 
@@ -30,6 +33,23 @@ property stonith-enabled=true no-quorum-policy=ignore
 rsc_defaults resource-stickiness=1000
 """
 OLD = ("db-lvm-p", "db-fs-p", "nova-ip-p", "db-mysql-p")
+BY_SYSTEM_ID = "LVM-activate params vgname=db-vg vg_access_mode=system_id"
+
+
+def _change_to_system_id(cluster: Cluster, module: Any) -> None:
+    """Take Pacemaker's part of the steps that a refusal prints; with them nothing may restart."""
+    tool, steps = cluster.run_all("db1"), of_volume.way_to_system_id("db-vg", of_volume.Guards())
+    begin, _edit, refresh, _look, end = re.findall(r"`(crm[^`]*)`", steps)
+    assert BY_SYSTEM_ID in steps
+    edited = f"primitive db-lvm-p ocf:heartbeat:{BY_SYSTEM_ID}\n"
+    for command, stdin in ((begin, ""), ("crm configure load update -", edited), (refresh, "")):
+        done = tool(command.split(), stdin=stdin)
+        assert done["retcode"] == 0, done
+    cluster.wait(lambda: all(module.status()["resources"][name]["node"] for name in OLD), 120)
+    actions = cib.simulate(with_pacemaker(tool), maintenance=False)["actions"]
+    assert [action for action in actions if action["target"] in OLD] == []
+    assert tool(end.split())["retcode"] == 0
+    assert module.settled(120)["settled"]
 
 
 @pytest.mark.parametrize("suite", AFFORDED)
@@ -44,16 +64,19 @@ def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
         module = load("_modules/pacemaker.py", host=with_pacemaker(tool))
         monkeypatch.setattr(cib_adoption, "SAVED", Path(home, "before.xml"))
         monkeypatch.setattr(cib_adoption, "_UNDER_WAY", Path(home, "under-way.xml"))
-        done = tool(["crm", "configure", "load", "update", "-"], stdin=APPENDIX)
+        by_tags = APPENDIX.replace(BY_SYSTEM_ID, "LVM params volgrpname=db-vg exclusive=true")
+        done = tool(["crm", "configure", "load", "update", "-"], stdin=by_tags)
         assert done["retcode"] == 0, done["stderr"]
         cluster.wait(lambda: module.status()["resources"].get("db-mysql-p", {}).get("node"), 120)
         where = module.where("db-mysql-p")
         on, other = cluster.run_all(where), {"db1": "db2", "db2": "db1"}[where]
+        _change_to_system_id(cluster, module)
         assert (
             tool(["crm_resource", "--ban", "--resource", "lvm-fs-ip-mysql-g", "--node", other])["retcode"]
             == 0
         )
         site = document()
+        cib_adoption.rehearse(with_pacemaker(tool), site)
         # The stand-ins remember each name for itself; the real agents find the one volume and the one server.
         on(["touch", *(f"/run/hadb-tool-{name}" for name in wanted(site).service())])
         state = load("_states/pacemaker.py", host=with_pacemaker(tool))

@@ -146,6 +146,11 @@ def test_a_wrong_password_is_an_error_that_names_the_bmc(agent: Agent, action: s
     ]
 
 
+def test_a_refusal_is_told_in_the_words_of_the_bmc(agent: Agent) -> None:
+    done = agent.run("status", cipher="17")
+    assert done.returncode == 1 and "open session response message : invalid" in done.stderr
+
+
 def test_options_are_read_as_the_api_of_fence_agents_has_them(agent: Agent) -> None:
     (agent.home / "passwords" / ADDRESS).write_text("not-the-password\n")
     assert "does not report the power state of db2=: " in agent.run("STATUS", nodename="db2=").stderr

@@ -7,6 +7,7 @@ the lab's to test; the udev database is the one thing that is made up, because a
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -17,8 +18,9 @@ import pytest
 from chroots import AFFORDED, chroot
 from cib_chroot import run_all
 
+from hadb_core.adoption import of_volume
 from hadb_core.host import Host
-from hadb_core.ops import growth, volume, volume_write
+from hadb_core.ops import existing_cluster, growth, volume, volume_write
 from hadb_core.storage import lvm_config, multipath_config
 from hadb_core.storage.block_lun import Stage, stage
 from support import load
@@ -188,3 +190,17 @@ def test_a_filesystem_is_measured_and_grown(disk: Disk, monkeypatch: pytest.Monk
     assert growth.filesystem_size(disk.host, "db-vg", "db-vol", "ext4") == 2**26
     disk.grow.resizefs("db-vg", "db-vol", "ext4")
     assert growth.filesystem_size(disk.host, "db-vg", "db-vol", "ext4") == SIZE
+
+
+@pytest.mark.parametrize("former_id", ["", "4f1c"])
+def test_the_steps_that_an_adoption_prints_give_a_group_this_hosts_system_id(disk: Disk, former_id: str) -> None:
+    disk.configure(former_id)
+    disk.tool("vgcreate", "--systemid", former_id, "--addtag", "pacemaker", "db-vg", disk.device)
+    disk.configure("")
+    guards = existing_cluster.volume_guards(disk.host, "db-vg")
+    assert guards == of_volume.Guards(former_id, "", ("pacemaker",))
+    (refusal,) = of_volume.items("db-vg", guards, [HOST])
+    for command in re.findall(r"`(vgchange [^`]*)`", refusal.note):
+        disk.tool("sh", "-c", command)
+    assert existing_cluster.volume_guards(disk.host, "db-vg") == of_volume.Guards(HOST)
+    assert existing_cluster.volume_guards(disk.host, "db") is None

@@ -21,7 +21,7 @@ from redfish_bmc import MACHINE, OTHER, UUID, Scripted, emulator, running, scrip
 from documents import document
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import NotStarted
-from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, PASSWORD, PRIVILEGE, SILENT, SYSTEM
+from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, NO_CONNECTION, PASSWORD, PRIVILEGE, SYSTEM
 from hadb_core.host import Host
 from hadb_core.pacemaker import cib_fencing
 from hadblab import redfish_bmc
@@ -95,7 +95,7 @@ def test_a_login_that_fails_names_what_is_wrong(bmc: dict[str, str]) -> None:
     assert module(password="not-the-password").login(ADDRESS)["cause"] == PASSWORD
     lost = module(system="/redfish/v1/Systems/7").login(ADDRESS)
     assert lost["cause"] == SYSTEM and "the BMC has no machine at /redfish/v1/Systems/7" in lost["reason"]
-    assert module(address="127.0.6.45").login("127.0.6.45")["cause"] == SILENT
+    assert module(address="127.0.6.45").login("127.0.6.45")["cause"] == NO_CONNECTION
 
 
 def test_the_labs_bmc_turns_the_power_switch_that_it_was_given(tmp_path: Path) -> None:

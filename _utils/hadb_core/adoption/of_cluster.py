@@ -8,6 +8,7 @@ import xml.etree.ElementTree as ET
 from collections.abc import Iterator, Mapping
 
 from hadb_core import secret_values
+from hadb_core.adoption import of_volume
 from hadb_core.adoption.items import AT_ONCE, Item, changed, kept, refused
 from hadb_core.pacemaker import cib_adopt, cib_merge
 from hadb_core.pacemaker.cib_adopt import Predecessor
@@ -39,7 +40,7 @@ _IDENTITY = {
 }
 # How the old agent did its work, as name=value; hadb's has its own way.
 _OF_THE_AGENT = {
-    VOLUME: r"vg_access_mode=system_id|activation_mode=exclusive|exclusive=true",
+    VOLUME: r"activation_mode=exclusive",
     FILESYSTEM: r"(options|run_fsck|fast_stop|force_unmount|statusfile_prefix"
     r"|term_signals|kill_signals|signal_delay)=.*",
     SERVER: r"(client_binary|test_table|test_user|test_passwd|enable_creation|additional_parameters)=.*",
@@ -47,6 +48,8 @@ _OF_THE_AGENT = {
     "fence": r"(pcmk_\w+|passw(or)?d(_script)?|\w+_timeout|power_wait|delay|action|method|hostname|retry_on|verbose)=.*"
     r"|ipport=623|interface=lanplus|(sbd_path|timeout_bypass)=.*",
 }
+# How the stock agents keep a volume group to one node; `_guard` judges these together.
+_OF_THE_GUARD = ("vg_access_mode", "exclusive", "tag")
 _POLICIES = ("resource-stickiness", "migration-threshold", "failure-timeout", "priority", "multiple-active")
 _SETS = {"instance_attributes": "param", "meta_attributes": "meta"}
 _DISKLESS = "hadb runs SBD with a LUN only, which does not need this; remove it first"
@@ -59,7 +62,7 @@ def items(root: ET.Element, wanted: Wanted) -> Iterator[Item]:
     for pair in root.iterfind("configuration//nvpair[@value]"):
         pair.set("value", shown(pair.get("name", ""), pair.get("value")) or "")
     old = cib_adopt.predecessor(root, wanted)
-    yield from _obstacles(root, old)
+    yield from _obstacles(root, old, wanted)
     yield from _sbd(root, wanted)
     rebound = dict(zip(old.bound, old.rebound, strict=True))
     for element in old.objects:
@@ -73,7 +76,7 @@ def items(root: ET.Element, wanted: Wanted) -> Iterator[Item]:
     yield from _others(root, old, wanted)
 
 
-def _obstacles(root: ET.Element, old: Predecessor) -> Iterator[Item]:
+def _obstacles(root: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator[Item]:
     for name, top in old.strangers.items():
         way_on = f"take it out first, while the database runs: `crm configure modgroup {top} remove {name}`"
         yield refused(f"primitive {name}", f"is in {top} and does nothing that hadb knows", way_on)
@@ -83,6 +86,11 @@ def _obstacles(root: ET.Element, old: Predecessor) -> Iterator[Item]:
             None,
             "compare mount point and data directory with the pillar",
         )
+    for vip in (
+        one for one in wanted.service() if one.startswith("vip-") and one not in old.successors.values()
+    ):
+        way_on = "an adoption starts nothing; take it out of hadb:vips, and put it back afterwards"
+        yield refused(f"no resource does what {vip} would", None, way_on)
     held = [*cib_merge.properties(root), *root.iterfind("configuration/nodes//nvpair")]
     for pair in (one for one in held if one.get("name") in ("maintenance-mode", "maintenance")):
         if boolean(pair.get("value", "")):
@@ -121,6 +129,8 @@ def _resource(element: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator
         return
     theirs = _successors(element, successor, wanted)
     yield changed(name, _attributes(element) or "present", ", ".join(map(label, theirs)) or None)
+    if successor == VOLUME:
+        yield from _guard(element, parameters(theirs[0])["vgname"])
     for child in element:
         if child.tag == "primitive":
             yield from _resource(child, old, wanted)
@@ -130,6 +140,8 @@ def _resource(element: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator
             for key, value in ((pair.get("name", ""), pair.get("value", "")) for pair in child):
                 if child.tag == "meta_attributes":
                     yield _meta(element, key, value, wanted)
+                elif successor == VOLUME and key in _OF_THE_GUARD:
+                    yield changed(f"{name} param {key}", value, "by system ID")
                 else:
                     yield _parameter(element, key, value, theirs)
         else:
@@ -138,6 +150,17 @@ def _resource(element: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator
                 _whole(child),
                 f"hadb does not know it; remove it: `crm configure edit {own}`",
             )
+
+
+def _guard(element: ET.Element, vg: str) -> Iterator[Item]:
+    """Yield that the volume group's resource does not go by a system ID, which the older agent `LVM` never does."""
+    given = parameters(element)
+    mode = given.get("vg_access_mode", "")
+    if mode != "system_id":
+        said = [element.get("type", ""), *(f"{key}={given[key]}" for key in _OF_THE_GUARD if key in given)]
+        guards = of_volume.Guards(lock_type=mode if mode in ("lvmlockd", "clvmd") else "")
+        found = f"`{' '.join(said)}` does not guard volume group {vg} by a system ID"
+        yield refused(label(element), found, of_volume.way_to_system_id(vg, guards))
 
 
 def _successors(element: ET.Element, successor: str, wanted: Wanted) -> list[ET.Element]:
@@ -166,12 +189,16 @@ def _parameter(element: ET.Element, key: str, value: str, theirs: list[ET.Elemen
         )
     role = theirs[0].get("id", "") if theirs else ""
     of_agent = _OF_THE_AGENT.get(role) or _OF_THE_AGENT.get(role.partition("-")[0], "")
-    if key != "vg_access_mode" and given:
+    if given:
         return changed(name, value, given[0], _NEXT_START)
     if secret_values.is_secret(key, value) and role.startswith("fence"):
         return changed(name, value, None, "at once; it moves to a file that only root can read")
     if re.fullmatch(of_agent, f"{key}={value}"):
         return changed(name, value, None, _NEXT_START)
+    if element.get("class") == "stonith":
+        # The agent may require it, and without it would fence nobody, or the wrong machine.
+        way_on = "hadb's fence device would not have it; to keep this device, write it under hadb:nodes:NODE:fencing"
+        return refused(name, value, way_on)
     remove = f"`crm resource param {element.get('id')} delete {key}`"
     return refused(
         name, value, f"hadb's resource would not have it; if it is not needed, in maintenance mode {remove}"
@@ -204,10 +231,7 @@ def _meta(element: ET.Element, key: str, value: str, wanted: Wanted) -> Item:
 
 def _others(root: ET.Element, old: Predecessor, wanted: Wanted) -> Iterator[Item]:
     """Yield all that does not go, as hadb's merge leaves it."""
-    rest = copy.deepcopy(root)
-    going = {(one.tag, one.get("id")) for one in old.objects}
-    for section in rest.iterfind("configuration/*"):
-        section[:] = [one for one in section if (one.tag, one.get("id")) not in going]
+    rest = old.taken_from(root)
     gone = {one.get("id", "") for top in old.objects for one in top.iter()}
     for element in rest.iterfind("configuration//*"):
         if lost := _lost(element, gone, old.successors):

@@ -16,6 +16,15 @@ _REPLACED = re.compile(
     r"|totem\.interface\[\d\]\.(bindnetaddr|mcastaddr|broadcast|ttl|ringnumber)"
     r"|quorum\.device\.(sync_timeout|net\.(tie_breaker|connect_timeout))"
 )
+# corosync.conf(5) and votequorum(5), for keys that the pillar cannot set.
+_DEFAULTS = {
+    "logging.debug": "off",
+    "resources.watchdog_device": "off",
+    "quorum.two_node": "0",
+    "quorum.last_man_standing": "0",
+    "quorum.auto_tie_breaker": "0",
+    "quorum.allow_downscale": "0",
+}
 
 
 def items(text: str, document: Mapping[str, Any]) -> Iterator[Item]:
@@ -23,7 +32,18 @@ def items(text: str, document: Mapping[str, Any]) -> Iterator[Item]:
     old = corosync_conf.flatten(corosync_conf.named(corosync_conf.parse(text)))
     new = corosync_conf.flatten(corosync_wanted.of_document(document))
     for path in {**old, **new}:
-        yield _item(path, old.get(path), new.get(path), "quorum_device" in document["corosync"])
+        if path not in new and _is_default(path, old):
+            yield changed(f"corosync.conf {path}", old[path], None, "without effect: it repeats the default")
+        else:
+            yield _item(path, old.get(path), new.get(path), "quorum_device" in document["corosync"])
+
+
+def _is_default(path: str, old: Mapping[str, str]) -> bool:
+    """Return whether Corosync does the same without this line. Debian's, crmsh's and pcs's files have such lines."""
+    if of_subsystem := re.fullmatch(r"logging\.logger_subsys\[.*\]\.(\w+)", path):
+        key = of_subsystem[1]
+        return key == "subsys" or old[path] == old.get(f"logging.{key}", _DEFAULTS.get(f"logging.{key}"))
+    return old[path] == _DEFAULTS.get(path)
 
 
 def _item(path: str, old: str | None, new: str | None, has_device: bool) -> Item:

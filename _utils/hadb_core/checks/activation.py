@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -25,7 +26,7 @@ def driver(node: Node) -> Iterator[Finding]:
             node.run_all, ["modprobe", f"fs-{node.filesystem}"], answers=ANY_ANSWER, timeout=_TIMEOUT
         )
         if node.filesystem not in files.text(FILESYSTEMS).split():
-            found = f"the kernel cannot load its driver for {node.filesystem}: {loaded.err or 'it is blacklisted'}"
+            found = f"the kernel cannot load its driver for {node.filesystem}: {loaded.err or 'modprobe is silent'}"
             yield finding(_CODE, found, "reboot it after an update of the kernel, else see /etc/modprobe.d")
 
 
@@ -35,8 +36,10 @@ def rehearsal(node: Node) -> Iterator[Finding]:
     if not (cib and resources.owns_volume(cib, vg, node.mount_point)):
         return
     # Not `udevadm settle`, which also waits for disks that the cluster does not need.
-    if run(node.run_all, ["udevadm", "control", "--ping", f"--timeout={_TIMEOUT}"], answers=ANY_ANSWER).code:
-        found = "udev does not answer, and LVM needs it to activate the volume"
+    ping = run(node.run_all, ["udevadm", "control", "--ping", f"--timeout={_TIMEOUT}"], answers=ANY_ANSWER)
+    if ping.code:
+        said = ping.err.strip() and f" ({ping.err.strip()})"
+        found = f"udev does not answer{said}, and LVM needs it to activate the volume"
         yield finding(_CODE, found, "`systemctl restart systemd-udevd` there")
     ours = run(node.run_all, ["lvm", "systemid"], env=lvm_report.ENV).out.partition("system ID:")[2].strip()
     if ours != node.name:
@@ -54,6 +57,7 @@ def rehearsal(node: Node) -> Iterator[Finding]:
         why = " ".join(line.strip() for line in tried.err.splitlines() if "TEST MODE" not in line)
         # A group that is not seen, or is this node's already, is refused too.
         if tried.code and _NO_SUCH_GROUP not in why and "is already" not in why:
-            yield finding(
-                _CODE, f"LVM would not hand {vg} over: {why}", "correct that in /etc/lvm/lvm.conf there"
+            remedy = (
+                f"`{shlex.join([*argv, '--systemid', ours, vg])}` there tries it again, and changes nothing"
             )
+            yield finding(_CODE, f"LVM would not hand {vg} over: {why}", remedy)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hadb_core.checks.node import Node
 from hadb_core.effects import known_bmcs, redfish
-from hadb_core.fencing.ipmi_refusal import KEY, SILENT, LoginFailed
+from hadb_core.fencing.ipmi_refusal import KEY, NO_CONNECTION, OLD_TLS, SILENT, UNKNOWN, LoginFailed
 from hadb_core.findings import Finding, finding
 
 
@@ -23,8 +23,8 @@ def recognised(node: Node) -> Iterator[Finding]:
     try:
         redfish.key(peer, address, known.trust, node.run_all)
     except LoginFailed as error:
-        # Pacemaker's monitor of the device reports a BMC that is silent.
-        if error.cause == SILENT:
+        # Pacemaker's monitor of the device reports a BMC that cannot be asked.
+        if error.cause in (SILENT, NO_CONNECTION, OLD_TLS, UNKNOWN):
             return
         if error.cause != KEY:
             raise

@@ -153,10 +153,33 @@ def _refusal(error: ssl.SSLCertVerificationError, name: str, material: Material)
         return (
             f"{WHERE}:ca: has an intermediate authority, and clients need its root too; add that of {roots}"
         )
-    return (
-        f"{where}: is not trusted by {WHERE}:ca ({error.verify_message}); "
-        "add the intermediate certificates, or correct the CA"
-    )
+    return f"{where}: is not trusted by {WHERE}:ca ({error.verify_message}){_why_untrusted(material)}"
+
+
+def _why_untrusted(material: Material) -> str:
+    """Return a cause with its remedy where the certificates' names show one, else ``""``."""
+    from cryptography import x509
+
+    chain, authorities = pem.certificates(material.certificate), pem.certificates(material.ca)
+    own, *others = (x509.load_pem_x509_certificate(one.encode()) for one in (*chain, *authorities))
+    subject = own.subject.rfc4514_string()
+    if own.subject == own.issuer:
+        if any(one.subject == own.subject and one != own for one in others):
+            return (
+                f": it has the same subject as its CA, {subject}, so OpenSSL takes it for self-signed; "
+                "issue it with another subject"
+            )
+        return (
+            ""
+            if own in others
+            else f": {subject} is its own issuer; have the CA issue it, or give it as `ca`"
+        )
+    if lacking := set(_absent_issuers([*chain, *authorities])) - set(_absent_issuers(authorities)):
+        return (
+            f": the certificate of its issuer {' and '.join(sorted(lacking))} is missing; "
+            "add it after the server's own, or to `ca` if it is the root"
+        )
+    return ""
 
 
 def _alternatives(certificate: str) -> list[str]:

@@ -18,12 +18,24 @@ from hadb_core import process
 from hadb_core.effects import known_bmcs
 from hadb_core.errors import CommandFailed, NotStarted
 from hadb_core.fencing import bmc_keys, redfish_rights
-from hadb_core.fencing.ipmi_refusal import ERROR, FORBIDDEN, KEY, PASSWORD, SILENT, SYSTEM, LoginFailed
+from hadb_core.fencing.ipmi_refusal import (
+    ERROR,
+    FORBIDDEN,
+    KEY,
+    NO_CONNECTION,
+    PASSWORD,
+    SILENT,
+    SYSTEM,
+    UNKNOWN,
+    LoginFailed,
+    cause_of_curl,
+)
 from hadb_core.process import RunAll, directly, run
 
 CLIENT = "/usr/lib/hadb/redfish"
 # By the client's exit code.
-_CAUSES = {3: SILENT, 4: PASSWORD, 5: FORBIDDEN, 6: SYSTEM, 7: SILENT, 8: KEY}
+_CAUSES = {4: PASSWORD, 5: FORBIDDEN, 6: SYSTEM, 8: KEY}
+_CURL_FAILED = (3, 7)
 # A slow BMC with sixteen accounts would take minutes to show them all.
 _SEARCH_SECONDS = 60
 
@@ -39,7 +51,7 @@ def power(account: Mapping[str, str]) -> str:
         return _ask(account, "power", account["system"])
     except LoginFailed as error:
         # The agent gives a slow or busy BMC a second try too. A wrong password twice could lock the account.
-        if error.cause not in (SILENT, ERROR):
+        if error.cause not in (SILENT, NO_CONNECTION, UNKNOWN, ERROR):
             raise
     return _ask(account, "power", account["system"], "--patient")
 
@@ -98,7 +110,8 @@ def _ask(account: Mapping[str, str], verb: str, path: str, *options: str, run_al
                 run_all, argv, stdin=f"{account['password']}\n", env={"HADB_KNOWN_BMCS": directory}
             ).out
     except CommandFailed as error:
-        cause, said = _CAUSES.get(error.code, ERROR), (error.out or error.err).strip()
+        said = (error.out or error.err).strip()
+        cause = cause_of_curl(said) if error.code in _CURL_FAILED else _CAUSES.get(error.code, ERROR)
         if cause == KEY and bmc_keys.is_key(account["trust"]):
             account, said = {**account, "shown": key(account["node"], account["address"], "")}, ""
         raise LoginFailed(error, account, cause, said) from None

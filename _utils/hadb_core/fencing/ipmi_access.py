@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, TypedDict
 
 from hadb_core.fencing import ipmi_answers, ipmi_passwords
-from hadb_core.fencing.ipmi_refusal import PASSWORD
+from hadb_core.fencing.ipmi_refusal import OTHER_PASSWORD, PASSWORD
 from hadb_core.findings import Finding, finding
 
 
@@ -85,9 +85,11 @@ def _login(here: str, peer: str, bmcs: Mapping[str, str], found: Mapping[str, An
         return
     reason, remedy = login["reason"], login["remedy"]
     if login["cause"] == PASSWORD and found["accepted"] == "new_password":
-        reason, remedy = f"{reason}: the pillar's new_password", _take_over(peer)
+        reason, remedy = f"{OTHER_PASSWORD}: the pillar's new_password", _take_over(peer)
     elif login["cause"] == PASSWORD and found["accepted"]:
-        reason = f"{reason} than {ipmi_passwords.DIRECTORY}/{bmcs[peer]} on {here}; the pillar's is right"
+        reason = (
+            f"{OTHER_PASSWORD} than {ipmi_passwords.DIRECTORY}/{bmcs[peer]} on {here}; the pillar's is right"
+        )
         remedy = f"`salt {here} state.apply hadb.fencing`"
     yield finding("bmc-login", f"BMC {bmcs[peer]} of {peer}: {reason}", remedy)
 

@@ -24,6 +24,16 @@ ERROR = "error"
 """Over Redfish: the BMC answers with any other error, or without the power state."""
 KEY = "key"
 """Over Redfish: whoever answers has not the known key, or no certificate of the site's CA."""
+REFUSED = "refused"
+"""Over IPMI: the BMC answers, and refuses for a reason that hadb has no remedy for."""
+NO_CONNECTION = "connection"
+"""Over Redfish: the connection is refused, or there is no route. curl does not tell these apart."""
+OLD_TLS = "tls"
+"""Over Redfish: the BMC offers only TLS that this node's OpenSSL does not accept."""
+UNKNOWN = "unknown"
+"""ipmitool or curl has failed with words that hadb does not know."""
+
+OTHER_PASSWORD = "the BMC has a different password"  # noqa: S105 - a sentence
 
 # ipmitool -v: src/plugins/lanplus/lanplus.c, with the status codes of IPMI 2.0, table 13-15. The first match counts.
 _SAID = (
@@ -34,14 +44,36 @@ _SAID = (
         ),
     ),
     (ACCOUNT, re.compile(r"RAKP 2 message indicates an error : (unauthorized name|invalid name length)")),
-    (
-        PRIVILEGE,
-        re.compile(r"unauthorized role or privilege|invalid role|Set Session Privilege Level to \w+ failed"),
-    ),
+    # Without the colon, the BMC has not answered that request.
+    (PRIVILEGE, re.compile(r"unauthorized role|invalid role|Set Session Privilege Level to \w+ failed:")),
     (BUSY, re.compile(r"insufficient resources")),
     (
         CIPHER,
-        re.compile(r"Error in open session response message : |no support for authentication algorithm"),
+        re.compile(r"open session response message : .*(algorithm|payload$|cipher suite)", re.MULTILINE),
+    ),
+    (
+        REFUSED,
+        re.compile(
+            r"(indicates an error|open session response message) : |(Capabilities error|Status failed): "
+        ),
+    ),
+    # The first request of a session, which every BMC answers without a login.
+    (SILENT, re.compile(r"Get Auth Capabilities error$", re.MULTILINE)),
+)
+# What -v also prints when all is well, and what only repeats that there is no session.
+_NOISE = re.compile(
+    r"IANA PEN|PICMG|VSO Capabilities|Invalid completion code received|Discovered IPMB|Error issuing Get Channel"
+    r"|Unable to establish IPMI"
+)
+# curl's exit codes, and OpenSSL's words for a failed handshake.
+_CURL_SAID = (
+    (SILENT, re.compile(r"curl: \(28\)")),
+    (NO_CONNECTION, re.compile(r"curl: \(7\)")),
+    (
+        OLD_TLS,
+        re.compile(
+            r"curl: \(35\).*(unsupported protocol|protocol version|legacy sigalg|legacy renegotiation|dh key too small)"
+        ),
     ),
 )
 # The suites that BMCs know: 17 (SHA-256) the newer ones, 3 (SHA-1) all with IPMI 2.0.
@@ -52,9 +84,9 @@ class LoginFailed(CommandFailed):
     """A BMC did not let hadb in.
 
     cause
-        One of the words above, by default from ipmitool's answer; what ipmitool says of anything else is :data:`SILENT`.
+        One of the words above, by default from ipmitool's answer.
     said
-        The BMC's own message, which becomes part of the reason.
+        The BMC's or curl's own message, by default ipmitool's. It becomes part of the reason.
     reason, remedy
         What is wrong, and what a human can do about it.
     """
@@ -65,6 +97,7 @@ class LoginFailed(CommandFailed):
         super().__init__(failed.argv, failed.code, failed.out, failed.err)
         self.cause = why or cause(failed.err)
         self.reason, self.remedy = explain(self.cause, account)
+        said = said if why else _own_words(failed.err)
         if said:
             self.reason += f" ({said})"
         HadbError.__init__(
@@ -74,7 +107,19 @@ class LoginFailed(CommandFailed):
 
 def cause(said: str) -> str:
     """Return why the BMC opened no session, from what ``ipmitool -v`` says on standard error."""
-    return next((word for word, pattern in _SAID if pattern.search(said)), SILENT)
+    return next((word for word, pattern in _SAID if pattern.search(said)), UNKNOWN)
+
+
+def cause_of_curl(said: str) -> str:
+    """Return why curl has got no answer, from its message."""
+    return next((word for word, pattern in _CURL_SAID if pattern.search(said)), UNKNOWN)
+
+
+def _own_words(said: str) -> str:
+    """Return the lines in which ipmitool says what went wrong. A single ``-v`` prints no password and no key."""
+    lines = [line.strip("> ") for line in said.splitlines() if line.strip()]
+    telling = [line for line in lines if not _NOISE.search(line)] or lines[-1:]
+    return ", ".join(list(dict.fromkeys(telling))[-3:])
 
 
 def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
@@ -94,7 +139,7 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
     pinned = f" --pinnedpubkey '{account['trust']}'" if bmc_keys.is_key(account.get("trust", "")) else ""
     return {
         PASSWORD: (
-            "the BMC has a different password",
+            OTHER_PASSWORD,
             f"set `{path}:password` to the BMC's password, then run `salt '*' saltutil.refresh_pillar` and "
             "`salt '*' state.apply hadb`",
         ),
@@ -126,6 +171,22 @@ def explain(why: str, account: Mapping[str, str]) -> tuple[str, str]:
         ERROR: (
             "the BMC does not report the power state",
             f"check `{path}:system`; if that is right and the error persists, restart the BMC",
+        ),
+        REFUSED: (
+            "the BMC answers, but refuses",
+            f"the BMC's event log may say why; compare its account '{account['username']}' with `{path}`",
+        ),
+        NO_CONNECTION: (
+            "the connection to the BMC is refused, or does not reach it",
+            f"check `{path}:address`, the network between this node and it, and that Redfish is enabled in the BMC",
+        ),
+        OLD_TLS: (
+            "the BMC's TLS is too old for this node",
+            "update the BMC's firmware, or fence over IPMI: `hadb:fencing:protocol: ipmi`",
+        ),
+        UNKNOWN: (
+            f"{'curl' if account.get('system') else 'ipmitool'} cannot ask the BMC",
+            f"hadb does not know this message; it asked as `{path}` says",
         ),
         SILENT: (
             "the BMC does not answer",

@@ -15,7 +15,7 @@ from typing import TypeVar
 from hadb_core.effects import known_bmcs, redfish
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.fencing import ipmi_access, ipmi_answers
-from hadb_core.fencing.ipmi_refusal import BUSY, PASSWORD, SILENT, LoginFailed, cause
+from hadb_core.fencing.ipmi_refusal import BUSY, PASSWORD, REFUSED, SILENT, UNKNOWN, LoginFailed, cause
 from hadb_core.host import NOT_INSTALLED, Host
 from hadb_core.pillar import document
 from hadb_core.process import Result, naming_version
@@ -75,8 +75,8 @@ def log_in(host: Host, account: Account, retries: tuple[str, ...] = _USUAL_RETRI
     except CommandFailed as error:
         if error.code == NOT_INSTALLED:
             raise
-        # A slow login looks like a wrong password, or like silence. The agent tries a busy BMC again too.
-        if retries != _SLOW_RETRIES and cause(error.err) in (PASSWORD, SILENT, BUSY):
+        # A slow login looks like a wrong password, a broken session, or silence. The agent tries a busy BMC again too.
+        if retries != _SLOW_RETRIES and cause(error.err) in (PASSWORD, SILENT, BUSY, REFUSED, UNKNOWN):
             return log_in(host, account, _SLOW_RETRIES)
         raise LoginFailed(error, account) from None
 

@@ -68,6 +68,27 @@ def possible_adoption(host: Host, document: Document) -> Adoption:
     return foreseen
 
 
+def rehearse(host: Host, document: Document) -> None:
+    """Raise Refused where :func:`adopt` would fail after it has removed the old resources. Changes nothing."""
+    root, wanted = cluster.cib(host.run_all), cib_wanted.wanted(document)
+    old = predecessor(root, wanted)
+    cib_write.check_first(host, document, _without(root, old))
+    service = [name for name, successor in old.successors.items() if successor in wanted.service()]
+    if scattered := _scattered(host, service):
+        raise Refused(
+            f"the database's resources do not all run on one node: {scattered}",
+            "bring them together first; `crm_mon -1rf` shows what holds them",
+        )
+
+
+def _without(root: ET.Element, old: Predecessor) -> ET.Element:
+    """Return the CIB as it is once the old resources have been removed and forgotten."""
+    rest = old.taken_from(root)
+    for node in rest.iterfind("status/node_state"):
+        node[:] = [one for one in node if one.tag != "lrm"]
+    return rest
+
+
 def begin_adoption(host: Host, document: Document) -> None:
     """Save the old configuration and begin maintenance mode. Until :func:`adopt` ends it, nobody would take over."""
     if not possible_adoption(host, document)["under_way"]:
@@ -111,16 +132,22 @@ def adopt(host: Host, document: Document) -> None:
 def _wait_until_found(host: Host, service: Sequence[str]) -> None:
     """Wait until all that clients need is known to run on one node. Raises HadbError with what is not."""
     for _ in waiting.polls(_PROBE_TIMEOUT, _PAUSE):
-        resources = cib.status(host)["resources"]
-        nodes = {name: resources[name]["node"] if name in resources else "" for name in service}
-        if all(nodes.values()) and len(set(nodes.values())) == 1:
+        if not (places := _scattered(host, service)):
             return
-    places = ", ".join(f"{name} on {node or 'no node'}" for name, node in nodes.items())
     raise HadbError(
         f"hadb's resources are not found where the database runs: {places}. "
         "The database keeps running in maintenance mode. "
         "What to do: correct what differs in the pillar, then run this again"
     )
+
+
+def _scattered(host: Host, names: Sequence[str]) -> str:
+    """Return where each of these resources runs, or ``""`` if all run on one node."""
+    resources = cib.status(host)["resources"]
+    nodes = {name: resources[name]["node"] if name in resources else "" for name in names}
+    if all(nodes.values()) and len(set(nodes.values())) == 1:
+        return ""
+    return ", ".join(f"{name} on {node or 'no node'}" for name, node in nodes.items())
 
 
 def _predecessor(host: Host, document: Document) -> Predecessor:

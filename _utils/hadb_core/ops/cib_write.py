@@ -100,6 +100,16 @@ def apply(host: Host, document: Document, allow_restart: bool = False) -> Sequen
     )
 
 
+def check_first(host: Host, document: Document, old: ET.Element) -> None:
+    """Raise Refused where :func:`apply` would refuse to add hadb's configuration to a CIB that has none of it.
+
+    The agents need not be installed yet, and what Pacemaker would then do is not judged.
+    """
+    wanted = cib_wanted.wanted(document)
+    cib_guard.refuse_unready(cib.status(host), wanted.nodes, first=True)
+    _verify(host, cib_merge.merge(old, wanted), hide=secrets(old))
+
+
 def _stopped_by(actions: Iterable[Action]) -> set[str]:
     return {action.target for action in actions if action.what == "stop"}
 

@@ -6,16 +6,17 @@ import contextlib
 import grp
 import pwd
 import socket
+from collections.abc import Iterator
 from typing import TypedDict
 
-from hadb_core.adoption import items, of_cluster, of_corosync, of_server
-from hadb_core.corosync import corosync_conf
+from hadb_core.adoption import items, of_cluster, of_corosync, of_server, of_volume
+from hadb_core.corosync import corosync_conf, corosync_wanted
 from hadb_core.effects import cluster, places
-from hadb_core.errors import Refused
-from hadb_core.findings import is_error
+from hadb_core.errors import CommandFailed, Refused
 from hadb_core.host import Host, remote
-from hadb_core.ops import cib, corosync_config, existing_server, facts, volume
+from hadb_core.ops import cib, cib_adoption, corosync_config, existing_server, volume
 from hadb_core.pacemaker import cib_wanted
+from hadb_core.settings import Document
 from hadb_core.storage import block_lun, lvm_report
 
 _USUAL_USER = "mysql"
@@ -72,22 +73,49 @@ def adoption(host: Host) -> dict[str, list[str]]:
     settings = host.document()
     storage, current = settings["storage"], cluster.cib(host.run_all)
     mount_point = storage["filesystem"]["mount_point"]
-    trial = facts.facts(host, ["settings"])["settings"]
-    faults = [trial["error"]] if is_error(trial) else trial
     found = [
         *of_cluster.items(current, cib_wanted.wanted(settings)),
         *of_corosync.items(corosync_config.configuration() or "", settings),
-        *(items.refused(socket.gethostname(), None, fault) for fault in faults),
     ]
+    # What is refused above would make these fail too, in less helpful words.
+    if not any(item.fate == items.REFUSED for item in found):
+        found += _refused_when_written(host, settings)
     if not volume.occupant(mount_point):
         return items.by_fate(found)
     devices = (
         f"/dev/{storage['vg']}/{storage['lv']}",
         f"/dev/mapper/{lvm_report.dm_name(storage['vg'], storage['lv'])}",
     )
+    if guards := volume_guards(host, storage["vg"]):
+        found += of_volume.items(storage["vg"], guards, settings["nodes"])
     found += of_server.mount(places.mount_table(), storage, devices)
     fates = items.joined({"node": items.by_fate(found), "server": existing_server.adoption(host, settings)})
     return {**fates, items.HAS_VOLUME: [mount_point]}
+
+
+def volume_guards(host: Host, vg: str) -> of_volume.Guards | None:
+    """Return what keeps a volume group to one node, or None where LVM knows no group of that name."""
+    # These options also show a group of another system ID, or of a lock manager.
+    options = ("--foreign", "--shared", "--readonly", "--noheadings", "--separator", "|")
+    listed = volume.run_lvm(host, "vgs", *options, "--options", "vg_name,vg_systemid,vg_lock_type,vg_tags")
+    for line in listed.splitlines():
+        if line.strip().startswith(f"{vg}|"):
+            _, system_id, lock_type, tags = line.strip().split("|")
+            lock_type = "" if lock_type == "none" else lock_type
+            return of_volume.Guards(system_id, lock_type, tuple(filter(None, tags.split(","))))
+    return None
+
+
+def _refused_when_written(host: Host, settings: Document) -> Iterator[items.Item]:
+    """Yield what Corosync and Pacemaker say against hadb's configuration. A dry run of the states does not ask them."""
+    try:
+        corosync_config.check(host, corosync_conf.render(corosync_wanted.of_document(settings)))
+    except (Refused, CommandFailed) as error:
+        yield items.refused("hadb's corosync.conf", None, str(error))
+    try:
+        cib_adoption.rehearse(host, settings)
+    except Refused as error:
+        yield items.refused("cluster", error.reason, error.remedy)
 
 
 def _volume_groups(host: Host, mount_points: list[str]) -> dict[str, str | None]:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from hadb_core.errors import Refused
 from hadb_core.orch import remote
 
 
@@ -37,6 +38,21 @@ def outcome(nodes: Mapping[str, str], answered: remote.Answers[Any], test: bool)
         return {"result": True, **told, "comment": f"No changes on {', '.join(ran)}"}
     comment = f"{'Would change' if test else 'Changed'} {', '.join(changed)}"
     return {"result": None if test else True, **told, "comment": comment}
+
+
+def failures(answered: remote.Answers[Any]) -> Iterator[tuple[str, str]]:
+    """Yield each node with why an SLS has failed there. States that only waited for a failed one are left out."""
+    returned = {**answered.found, **{node: why.get("states") for node, why in answered.failed.items()}}
+    for node, states in returned.items():
+        if not (states and remote.are_states(states)):
+            why = answered.failed.get(node)
+            yield (
+                node,
+                str(Refused(why["error"], why["remedy"])) if why else f"it has run no states: {states}",
+            )
+            continue
+        comments = (str(one["comment"]) for one in states.values() if one["result"] is False)
+        yield from ((node, one) for one in comments if not one.startswith("One or more requisite failed"))
 
 
 def warnings(of_nodes: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:

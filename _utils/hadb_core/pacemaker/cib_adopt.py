@@ -47,6 +47,14 @@ class Predecessor:
         """What goes for good, as operators name it."""
         return [label(item) for item in self.objects if item not in self.bound]
 
+    def taken_from(self, root: ET.Element) -> ET.Element:
+        """Return a copy of a CIB without the objects."""
+        rest = copy.deepcopy(root)
+        going = {(one.tag, one.get("id")) for one in self.objects}
+        for section in rest.iterfind("configuration/*"):
+            section[:] = [one for one in section if (one.tag, one.get("id")) not in going]
+        return rest
+
 
 def predecessor(root: ET.Element, wanted: Wanted) -> Predecessor:
     """Return what of a live CIB goes. Nothing, where hadb has configured the cluster."""

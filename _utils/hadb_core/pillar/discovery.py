@@ -13,6 +13,8 @@ Seen = Mapping[str, Mapping[str, Any]]
 
 _GIB = 1 << 30
 _SMALL = 8 * _GIB  # bytes of memory, below which the server keeps its default
+# An empty instance takes up to 200 MB. Arrays present smaller LUNs for their own commands, such as gatekeepers.
+_SMALLEST_LUN = 256 << 20
 _CANDIDATES = 16
 _LINKS = 2
 _CABLES = [ipaddress.IPv4Network(f"172.16.{number}.0/24") for number in range(1, 255)]
@@ -164,7 +166,7 @@ def _without_cables(names: Sequence[str]) -> Iterator[str]:
 def _storage(seen: Seen) -> Iterator[str]:
     one, other = ({lun["wwid"]: lun for lun in node["luns"]} for node in seen.values())
     shared = [one[wwid] for wwid in one if wwid in other]
-    blank = [lun for lun in shared if not lun["holds"]]
+    blank = [lun for lun in shared if not lun["holds"] and lun["size"] >= _SMALLEST_LUN]
     yield "  storage:"
     yield "    luns:" if blank else "    luns: # TODO: both nodes see no blank LUN in common"
     for lun in blank:
@@ -172,6 +174,8 @@ def _storage(seen: Seen) -> Iterator[str]:
     for lun in shared:
         if lun["holds"]:
             yield f"      # {lun['wwid']}, {_size(lun['size'])}, is not blank: {', '.join(lun['holds'])}"
+        elif lun not in blank:
+            yield f"      # {lun['wwid']}, {_size(lun['size'])}, is too small for a database, which needs {_size(_SMALLEST_LUN)} or more"
 
 
 def _database(seen: Seen) -> Iterator[str]:

@@ -6,7 +6,8 @@ import contextlib
 from typing import Any
 
 import pytest
-from fake_master import FakeMaster, healthy, synced
+from fake_master import FakeMaster, both, healthy, synced
+from test_preflight import blank
 
 import hadb_watch
 from hadb_core.effects import turn
@@ -19,7 +20,16 @@ FATES = {"refused": [], "changed": ["server sync_binlog: 0 -> 1"], "kept": ["mou
 @pytest.fixture
 def nodes(monkeypatch: pytest.MonkeyPatch) -> FakeMaster:
     told = {"db1": {**FATES, "mounted": ["/dbmnt"]}, "db2": {**FATES, "kept": []}}
-    return healthy(monkeypatch, pacemaker_adoption={"db1": dict(GOES)}, hadb_adoption=told, **synced())
+    nodes = healthy(
+        monkeypatch,
+        pacemaker_adoption=both(dict(GOES)),
+        hadb_adoption=told,
+        state_sls=both({"a": {"result": None, "comment": "Would change", "changes": {}}}),
+        corosync_authkey_fingerprint=both("f00"),
+        **synced(),
+    )
+    nodes.answers["hadb_facts"] = blank()
+    return nodes
 
 
 def runner(nodes: FakeMaster, **called: Any) -> Any:
@@ -46,6 +56,40 @@ def test_a_refusal_is_told_before_anything_is_done(nodes: FakeMaster) -> None:
     nodes.answers["hadb_adoption"]["db2"]["refused"] = ["mail is in g_mysql"]
     told = runner(nodes).adopt("db1", "db2", yes=True)
     assert (told["refused"], told["retcode"]) == (["mail is in g_mysql"], 1)
+
+
+def test_what_a_state_would_refuse_in_maintenance_is_refused_by_preview_and_orchestration(
+    nodes: FakeMaster,
+) -> None:
+    states = {
+        "a": {"result": False, "comment": "uid 107 belongs to user postfix", "changes": {}},
+        "b": {"result": False, "comment": "One or more requisite failed: hadb.database.user", "changes": {}},
+    }
+    nodes.answers["state_sls"]["db2"] = {"ret": states, "retcode": 2}
+    assert runner(nodes).adopt("db1", "db2", yes=True)["refused"] == ["db2: uid 107 belongs to user postfix"]
+    checked = nodes.states("_states/hadb.py").adoptable("x", {"db1": "db1", "db2": "db2"})
+    assert checked["result"] is False and "db2: uid 107" in checked["comment"]
+    assert [how["kwarg"]["test"] for function, _, how in nodes.asked if function == "state.sls"] == [
+        True,
+        True,
+    ]
+
+
+def test_states_that_cannot_be_rendered_are_refused(nodes: FakeMaster) -> None:
+    nodes.answers["state_sls"]["db1"] = {"ret": ["Rendering SLS 'base:hadb' failed"], "retcode": 1}
+    (refusal,) = runner(nodes).adopt("db1", "db2")["refused"]
+    assert refusal.startswith("db1: ") and "Rendering SLS" in refusal
+
+
+def test_two_corosync_keys_are_refused(nodes: FakeMaster) -> None:
+    nodes.answers["corosync_authkey_fingerprint"]["db2"] = "ba5"
+    (refusal,) = runner(nodes).adopt("db1", "db2")["refused"]
+    assert "different Corosync keys" in refusal
+
+
+def test_what_the_preflight_would_refuse_is_refused(nodes: FakeMaster) -> None:
+    nodes.answers["hadb_facts"]["db2"]["luns"] = []
+    assert any(line.startswith("db2, ") for line in runner(nodes).adopt("db1", "db2")["refused"])
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ import facts
 import pytest
 from shapes import mismatches
 
-from documents import document
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.ops import (
@@ -19,7 +18,6 @@ from hadb_core.ops import (
     existing_cluster,
     existing_server,
     network,
-    server_trial,
     survey,
     volume,
 )
@@ -87,16 +85,3 @@ def test_discovery_refuses_only_an_unreadable_lun_below_the_clusters_mount_point
             {facts.WWID: "db-vg"},
             [],
         )
-
-
-def test_settings_that_cannot_be_tried_refuse_an_adoption(monkeypatch):
-    def fails(*_):
-        raise Refused("the server cannot be asked")
-
-    monkeypatch.setattr(server_trial, "of_pillar", fails)
-    monkeypatch.setattr(existing_cluster.cluster, "cib", lambda _run_all: None)
-    monkeypatch.setattr(existing_cluster.of_cluster, "items", lambda *_: [])
-    monkeypatch.setattr(existing_cluster.of_corosync, "items", lambda *_: [])
-    monkeypatch.setattr(volume, "occupant", lambda _mount_point: "")
-    (refusal,) = existing_cluster.adoption(Host(run_all=pytest.fail, document=document))["refused"]
-    assert "the server cannot be asked" in refusal

@@ -2,6 +2,7 @@
 
 import pytest
 from certificates import issue
+from cryptography import x509
 
 from hadb_core.database import db_password
 from hadb_core.database.db_tls import Material, faults
@@ -52,6 +53,22 @@ def test_the_key_is_judged_by_a_python_without_files_that_have_no_name(monkeypat
     monkeypatch.delattr("os.memfd_create", raising=False)
     monkeypatch.setattr("tempfile._O_TMPFILE_WORKS", False)
     assert faults(GOOD, NAMES) == []
+
+
+def test_a_missing_issuer_is_named():
+    (found,) = faults(GOOD._replace(certificate=SERVER.certificate), NAMES)
+    assert "its issuer CN=middle is missing" in found
+
+
+def test_a_server_with_the_subject_of_its_ca_is_told_so():
+    twin = issue("root", ROOT, NAMES, without=x509.AuthorityKeyIdentifier)
+    (found,) = faults(Material(twin.certificate, twin.key, ROOT.certificate), NAMES)
+    assert "the same subject as its CA, CN=root" in found and "intermediate" not in found
+
+
+def test_where_the_names_show_no_cause_only_openssl_speaks():
+    (found,) = faults(GOOD._replace(ca=issue("root").certificate), NAMES)
+    assert found.endswith(")") and "; " not in found
 
 
 def test_a_missing_name_is_told_with_those_that_it_has():

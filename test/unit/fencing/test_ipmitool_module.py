@@ -166,7 +166,7 @@ def test_a_login_tells_why_it_was_refused_and_raises_nothing(tmp_path: Path) -> 
     assert (found["power"], found["cause"], found["reason"]) == (
         None,
         "password",
-        "the BMC has a different password",
+        "the BMC has a different password (RAKP 2 HMAC is invalid)",
     )
     with pytest.raises(Refused, match="unknown password 'pasword'"):
         ipmitool.login("10.20.0.101", "pasword")

@@ -80,6 +80,19 @@ def test_a_usual_site_needs_only_its_secrets(seen: dict[str, Any]) -> None:
     assert pillar["database"]["settings"]["innodb_log_file_size"] == "4G"
 
 
+@pytest.mark.parametrize("with_data_lun", [True, False])
+def test_a_lun_that_no_database_fits_on_is_only_a_comment(seen: dict[str, Any], with_data_lun: bool) -> None:
+    for one in seen.values():
+        one["luns"] = [
+            {"wwid": "3600a", "size": 45 << 20, "holds": []},
+            *(one["luns"] if with_data_lun else ()),
+        ]
+    text = discovery.pillar(seen, "10.20.0.13")
+    written = yaml.safe_load(text)["hadb"]["storage"]["luns"] or []
+    assert [lun["wwid"] for lun in written] == ([WWID] if with_data_lun else [])
+    assert "# 3600a, 45 MiB, is too small for a database, which needs 256 MiB" in text
+
+
 def test_an_address_that_a_node_or_its_bmc_has_is_no_candidate(seen: dict[str, Any]) -> None:
     seen["db1.example.org"]["bmc"] = "10.20.0.13"
     assert discovery.free(seen)[:2] == ["10.20.0.14", "10.20.0.15"]

@@ -137,7 +137,7 @@ class Repository:
             raise self._failure(words[0], error.err) from None
 
     def _failure(self, command: str, errors: str) -> HadbError:
-        why = without(error_text(errors), self._secrets) or "it was killed"
+        why = without(error_text(errors), self._secrets) or "it printed nothing"
         return HadbError(f"restic {command} fails at {self.remote.repository}: {why}")
 
     def of_volume(self, filesystem: str) -> tuple[str, str]:
