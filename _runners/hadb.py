@@ -38,7 +38,7 @@ from hadb_core.findings import (
     unfenceable,
 )
 from hadb_core.ops import readiness
-from hadb_core.orch import neighbours, preflight, progress, proofs, rehearsal, remote, tables, takeover
+from hadb_core.orch import neighbours, open_ports, preflight, progress, proofs, rehearsal, remote, tables, takeover
 from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import account_faults
@@ -299,9 +299,10 @@ def check(cluster: str | None = None) -> dict[str, Any]:
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
 
     Minions with outdated modules or an outdated pillar are refreshed first. ``warnings`` lists settings that
-    are valid but probably mistakes, such as an account without grants. Blank nodes cannot query the BMCs, so
-    those checks appear under ``not known yet``. On a running cluster, the findings of the nodes' checks are
-    warnings too. ``findings`` has everything as data, as in ``hadb.status``; a terminal does not show it.
+    are valid but probably mistakes, such as an account without grants. Blank nodes cannot query the BMCs, or
+    send packets on links without addresses, so those checks appear under ``not known yet``. On a running cluster,
+    the findings of the nodes' checks are warnings too.
+    ``findings`` has everything as data, as in ``hadb.status``; a terminal does not show it.
 
     CLI Example:
 
@@ -321,7 +322,7 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
     if document["backup"].get("directory") and document["backup"]["log"]:
         remarks += db_binlog.remarks(document["database"]["settings"])
-    facts = master.facts([*_PREFLIGHT, "top"])
+    facts = master.with_ports_tried([*_PREFLIGHT, "top"])
     remarks += _of_neighbours(
         master, document, {node: known.pop("top", None) for node, known in facts.items()}
     )
@@ -333,7 +334,7 @@ def check(cluster: str | None = None) -> dict[str, Any]:
     result: dict[str, Any] = {"pillar": "valid", **({"warnings": remarks} if remarks else {})}
     found = [*preflight.check(document, facts), *_silent_device(master, document)]
     result["preflight"] = report(found) or "passed"
-    if not found and (open_questions := preflight.open_questions(facts)):
+    if not found and (open_questions := [*preflight.open_questions(facts), *open_ports.untried(facts)]):
         result["not known yet"] = open_questions
     return _reported("hadb.check", result, takeover.with_own_codes(found, facts), others)
 

@@ -15,7 +15,7 @@ from hadb_core.errors import HadbError
 from hadb_core.findings import report
 from hadb_core.ops import apt, cib_adoption, corosync, corosync_key, facts, service_policy, system
 from hadb_core.ops import node as node_ops
-from hadb_core.orch import due, preflight, progress, proofs, remote, step
+from hadb_core.orch import due, open_ports, preflight, progress, proofs, remote, step
 from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
@@ -245,12 +245,15 @@ def work_found(name: str, nodes: dict[str, str]) -> StateResult:
     return _ret(name, True, f"Not yet done: {why}", {progress.DUE: why})
 
 
-def preflight_passed(name: str, topics: list[str]) -> StateResult:
+def preflight_passed(name: str, topics: list[str], links_within: float = 0) -> StateResult:
     """
     Both nodes are ready for the next step: asks them for facts and checks these together.
 
     topics
-        What to look at, see ``hadb.facts``; ``bmc`` is left out where ipmitool is not there yet.
+        What to look at, see ``hadb.facts``; ``bmc`` is left out where ipmitool is not there yet, and ``ports``
+        on a cluster that is built.
+    links_within
+        With ``ports``: seconds after which each heartbeat link has to carry packets. Without it none has to yet.
 
     .. code-block:: yaml
 
@@ -260,7 +263,15 @@ def preflight_passed(name: str, topics: list[str]) -> StateResult:
     """
     master = master_of(globals())
     try:
-        found = preflight.check(master.document(), master.facts(topics))
+        document, others = master.document(), [topic for topic in topics if topic != "ports"]
+        for _ in waiting.polls(links_within, _PAUSE):
+            known = master.with_ports_tried(others) if "ports" in topics else master.facts(topics)
+            found = preflight.check(document, known)
+            needs_links = links_within and not __opts__["test"] and not found
+            silent = list(open_ports.silent_links(document, known)) if needs_links else []
+            if not silent:
+                break
+        found += silent
     except HadbError as error:
         return _ret(name, False, str(error))
     if found:

@@ -145,6 +145,13 @@ class Master:
         untold = {node: _as_topic(why) for node, why in answered.failed.items()} | other_code
         return {**{node: {"minion": why} for node, why in untold.items()}, **found}
 
+    def with_ports_tried(self, topics: Iterable[str]) -> "dict[str, Facts]":
+        """Return :meth:`facts`, and for a new cluster the topic ``ports`` too: a trial could disturb one that runs."""
+        known = self.facts([*topics, "unbuilt"])
+        if not all(one.get("unbuilt") is True for one in known.values()):
+            return known
+        return {node: {**known[node], **tried} for node, tried in self.facts(["ports"]).items()}
+
     def ask_any_release(
         self, operation: RemoteOperation[_Arguments, _Result], nodes: Nodes | None = None, quick: bool = False
     ) -> Callable[_Arguments, remote.Answers[_Result]]:

@@ -86,6 +86,8 @@ def known(node: str, built: bool) -> dict[str, Any]:
         "cluster": facts.cluster() if built else down,
         "reservations": {},
         "top": [],
+        "unbuilt": not built,
+        "ports": {"tried": [], "opening": "", "quorum_device": ""},
         "sbd": {"wwid": ""},
         "configuration": [],
         "settings": [],

@@ -18,7 +18,7 @@
 {{ turn("no other run is under way") }}
 {{ look("there is something to do", nodes) }}
 {{ check("modules are on both nodes", "hadb.modules_synced", nodes=nodes) }}
-{{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "sbd", "configuration"]) }}
+{{ check("preflight has passed", "hadb.preflight_passed", topics=["system", "luns", "sbd", "configuration", "ports"]) }}
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}
 {% if hadb.fencing.get("protocol") == "redfish" %}
 {{ check("no node has lost the key of a BMC", "ipmitool.keys_shared", nodes=nodes) }}
@@ -31,7 +31,7 @@
 {{ check("both nodes know the keys of the BMCs", "ipmitool.keys_shared", always=True, nodes=nodes) }}
 {% endif %}
 {{ check("Corosync key is the same on both nodes", "corosync.authkey_agreed", always=True, nodes=nodes, bootstrap=hadb.bootstrap_node) }}
-{{ check("LUNs are the same on both nodes and free", "hadb.preflight_passed", topics=["luns"]) }}
+{{ check("LUNs are the same on both nodes and free, and the ports open", "hadb.preflight_passed", topics=["luns", "ports"], links_within=60) }}
 {{ step("volume and database exist", both, "hadb.cluster") }}
 {{ step("partitions are known to both nodes", both, "hadb.storage.partitions", follows_up=True) }}
 {{ check("volume is seen by both and open on none but its owner", "hadb.proven", proof="volume") }}

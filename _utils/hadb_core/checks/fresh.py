@@ -12,12 +12,16 @@ from hadb_core.checks import bond, host, run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
-from hadb_core.findings import Finding, Objection, ReturnedFinding
+from hadb_core.findings import ERROR, Finding, Objection, ReturnedFinding
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import interfaces, services
 from hadb_core.process import RunAll
 
-_OF_PROBES = [row for row in table.CHECKS if row.every is table.By.PROBES and row.code in table.DECISIVE]
+_OF_PROBES = [
+    row
+    for row in table.CHECKS
+    if row.every is table.By.PROBES and (row.code in table.DECISIVE or row.severity == ERROR)
+]
 
 
 class Refusal(Objection, total=False):
@@ -103,5 +107,6 @@ def _token_below_own_bond(document: Mapping[str, Any]) -> list[Finding]:
 
 def _probed(here: Node) -> list[Finding]:
     """Return what keeps the node from taking over by its monitor's word, for what takes watching over time."""
-    said = attributes.asked(here.run_all, notices.FITNESS) if service_settings.read() else ""
-    return [one for one in notices.read(said) if any(row.code == one.code for row in _OF_PROBES)]
+    names = (notices.FITNESS, notices.SERVICE) if service_settings.read() else ()
+    said = [one for name in names for one in notices.read(attributes.asked(here.run_all, name))]
+    return [one for one in said if any(row.code == one.code for row in _OF_PROBES)]

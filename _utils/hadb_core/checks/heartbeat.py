@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from hadb_core import files, notices, timeouts
 from hadb_core.checks import bond
+from hadb_core.checks.links import unwatched
 from hadb_core.checks.node import Node
 from hadb_core.corosync import corosync_conf, corosync_ready, corosync_runtime, quorum
 from hadb_core.errors import CommandFailed
@@ -45,7 +46,8 @@ def configuration(node: Node) -> Iterator[Finding]:
 
 
 def bond_monitoring(node: Node) -> Iterator[Finding]:
-    """A bond under the whole heartbeat notices a silent cable."""
+    """hadb knows what carries each link, and a bond under the whole heartbeat notices a silent cable."""
+    yield from unwatched([*node.links, *node.nics])
     for one in bond.under_all(node.links):
         if one.silence_ms is None:
             is_lacp = one.mode == "802.3ad"

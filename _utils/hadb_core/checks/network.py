@@ -13,6 +13,8 @@ from hadb_core.checks.node import Node
 from hadb_core.findings import Finding, finding
 
 NICS, IPV6 = Path("/sys/class/net"), Path("/proc/sys/net/ipv6/conf")
+GUEST_KINDS = ("veth", "tun", "dummy")
+"""Of the ports of a bridge that lead nowhere but to this node."""
 _EXPIRED_OR_DEFAULTED = 0xC0  # bits of an LACP port's state: its partner's packets do not arrive
 
 
@@ -43,17 +45,22 @@ def sources(node: Node) -> Iterator[Finding]:
 
 
 def bonds(node: Node) -> Iterator[Finding]:
-    """Each bond under the heartbeat or a VIP has all its cables."""
+    """Each bond or team under the heartbeat or a VIP has all its cables."""
     for bond in sorted({bond for nic in (*node.links, *node.nics) for bond in bonds_under(nic)}):
         ports = attribute(bond, "bonding/slaves").split()
         # A port of the site's own bond that has had no link since the boot may never have had a cable.
-        cabled = [port for port in ports if bond in node.links or attribute(port, "carrier_up_count") != "0"]
+        cabled = [port for port in ports if bond in node.links or has_had_link(port)]
         lost = [port for port in cabled if not _has_link(bond, port) or lacks_partner(port)]
         for port in lost:
             left = f"{len(cabled) - len(lost)} of {len(cabled)} cables left"
             remedy = f"check the cable of {port} at both ends, then `cat /proc/net/bonding/{bond}`"
             fault = "hears no LACP partner" if _has_link(bond, port) else "has no link"
             yield finding("bond-cable-lost", f"{port} of the bond {bond} {fault}; {left}", remedy)
+    for team in sorted({team for nic in (*node.links, *node.nics) for team in _teams_under(nic)}):
+        for port in lower_of(team):
+            if has_had_link(port) and attribute(port, "carrier") != "1":
+                remedy = f"check the cable of {port} at both ends"
+                yield finding("bond-cable-lost", f"{port} of {team} has no link", remedy)
 
 
 def lacp_state(port: str, end: str) -> int | None:
@@ -88,8 +95,27 @@ def bonds_under(nic: str) -> Iterator[str]:
     if (NICS / nic / "bonding").is_dir():
         yield nic
     else:
-        for lower in (NICS / nic).glob("lower_*"):
-            yield from bonds_under(lower.name.removeprefix("lower_"))
+        for lower in lower_of(nic):
+            yield from bonds_under(lower)
+
+
+def lower_of(nic: str) -> list[str]:
+    """Return the interfaces right below one, as far as the kernel shows them."""
+    return sorted(path.name.removeprefix("lower_") for path in (NICS / nic).glob("lower_*"))
+
+
+def has_had_link(nic: str) -> bool:
+    """Return whether a NIC has had a link since the boot."""
+    return attribute(nic, "carrier_up_count") != "0"
+
+
+def _teams_under(nic: str) -> Iterator[str]:
+    """Yield what joins several interfaces and is neither a bond nor a bridge, as the team driver does."""
+    lower = lower_of(nic)
+    if len(lower) > 1 and not any((NICS / nic / kind).is_dir() for kind in ("bonding", "bridge")):
+        yield nic
+    for one in lower:
+        yield from _teams_under(one)
 
 
 def _has_link(bond: str, port: str) -> bool:

@@ -1,4 +1,4 @@
-"""Trying a TCP port as a client would."""
+"""Trying a port as a client would."""
 
 from __future__ import annotations
 
@@ -22,10 +22,8 @@ def connect(address: str, port: int, needs_listener: bool = True) -> str:
     The server never sees it, and so logs no aborted login: the handshake's last ACK is held back, and a reset is
     sent in its place.
     """
-    family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    with socket.socket(family) as client:
-        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
-        client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
+    family = _family(address)
+    with _unseen_client(family) as client:
         client.setsockopt(*_RECEIVE_ERRORS[family], not needs_listener)
         client.settimeout(_TIMEOUT)
         try:
@@ -35,6 +33,42 @@ def connect(address: str, port: int, needs_listener: bool = True) -> str:
                 return "rejected" if _has_icmp(client) else ""
             return "" if error.errno == errno.ENETUNREACH else (error.strerror or "no answer").lower()
     return ""
+
+
+def knock(source: str, address: str, port: int) -> None:
+    """Send one SYN, for a receiver that watches for it. As with :func:`connect`, no server sees it."""
+    with contextlib.suppress(OSError), _unseen_client(_family(address)) as client:
+        client.setblocking(False)
+        client.bind((source, 0))
+        client.connect((address, port))
+
+
+def send_datagram(source: tuple[str, int], destination: tuple[str, int]) -> None:
+    """Send an empty datagram, unless another program has the source's port, or there is no way out."""
+    with contextlib.suppress(OSError), socket.socket(_family(source[0]), socket.SOCK_DGRAM) as sender:
+        sender.bind(source)
+        sender.sendto(b"", socket.MSG_DONTWAIT, destination)
+
+
+def is_udp_bound(address: str, port: int) -> bool:
+    """Return whether a program receives at a UDP port of one of this node's addresses."""
+    with socket.socket(_family(address), socket.SOCK_DGRAM) as probe:
+        try:
+            probe.bind((address, port))
+        except OSError as error:
+            return error.errno == errno.EADDRINUSE
+    return False
+
+
+def _family(address: str) -> socket.AddressFamily:
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
+def _unseen_client(family: socket.AddressFamily) -> socket.socket:
+    client = socket.socket(family)
+    client.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
+    client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
+    return client
 
 
 def _has_icmp(client: socket.socket) -> bool:

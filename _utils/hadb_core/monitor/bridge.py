@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hadb_core.checks import network
+from hadb_core.effects.netlink import kinds
 from hadb_core.monitor import netlink
 
-_LOCAL_KINDS = ("veth", "tun", "dummy")
 _FORWARDING = "3"
 
 
@@ -25,9 +25,9 @@ def guests(nic: str) -> set[str]:
 
 def _ports(nic: str) -> tuple[set[str], set[str]]:
     """Return the uplinks and the local ports of the bridge that a NIC is, or is on as a VLAN is."""
-    lower = {path.name.removeprefix("lower_") for path in (network.NICS / nic).glob("lower_*")}
+    lower = set(network.lower_of(nic))
     if not (network.NICS / nic / "bridge").is_dir():
         return _ports(lower.pop()) if len(lower) == 1 else (set(), set())
-    local = lower & {name for name, kind in netlink.kinds() if kind in _LOCAL_KINDS}
+    local = lower & {name for name, kind in kinds() if kind in network.GUEST_KINDS}
     # Where all ports look local, as in a container, one of them is the uplink and nothing tells which.
     return (set(), set()) if local == lower else (lower - local, local)

@@ -7,7 +7,7 @@ import errno
 import socket
 import struct
 
-from hadb_core.monitor.netlink import ATTRIBUTE, attributes, query
+from hadb_core.effects.netlink import ATTRIBUTE, attributes, query
 
 # The kernel's rtmsg and ndmsg, which have the same size.
 _ROUTE, _NEIGHBOUR = struct.Struct("=BBB9x"), struct.Struct("=B3xi2xBx")

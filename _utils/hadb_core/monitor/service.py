@@ -13,7 +13,7 @@ from hadb_core.checks import listing, table
 from hadb_core.effects import attributes, daemon
 from hadb_core.errors import HadbError
 from hadb_core.findings import DOWN, ERROR, Finding
-from hadb_core.monitor import clients, fencing, judge, network, node, reach
+from hadb_core.monitor import clients, fencing, judge, network, node, own_port, reach
 from hadb_core.monitor.disks import Disks
 from hadb_core.monitor.fail_counts import FailCounts, follow_fence_devices
 from hadb_core.monitor.last_resort import LastResort
@@ -44,6 +44,7 @@ class Monitor:
         self._server = Server(here)
         self._checks = Schedule(here)
         self._vips = VipProbe(here)
+        self._own_port = own_port.OwnPort(here)
         self._fence_test = fencing.FenceTest(here)
         self._release = LunRelease(here, self._disks)
         self._last_resort = LastResort(here, self._disks, self._clients.relay)
@@ -64,6 +65,7 @@ class Monitor:
             *(forwarder.run for forwarder in self._clients.forwarders.values()),
             self._server.run,
             self._vips.run,
+            self._own_port.run,
             self._fence_test.run,
             self._last_resort.run,
             lambda: follow_fence_devices(self._node),
@@ -101,6 +103,7 @@ class Monitor:
                 reach.ATTRIBUTE: str(self._reach(any(one.code == "storage-stalled" for one in unfit))),
                 fencing.ATTRIBUTE: fencing.PROVEN if self._fence_test.is_proven else "",
                 clients.ATTRIBUTE: "on",
+                own_port.ATTRIBUTE: own_port.OPEN if self._own_port.is_open else "",
                 notices.FILES: here.notes.file_digests,
                 notices.HEALTH: health,
                 notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",
@@ -124,6 +127,7 @@ class Monitor:
             *(segment.finding() for segment in segments),
             *(conflict for segment in segments for conflict in segment.conflicts()),
             *(self._server.findings() if has_volume else [self._vips.finding()]),
+            self._own_port.finding(),
             self._clients.unheard_peer(),
             *checked,
         ]

@@ -21,6 +21,7 @@ from hadb_core.ops import (
     cib,
     corosync,
     fencing_facts,
+    port_trial,
     readiness,
     sbd,
     server,
@@ -30,6 +31,7 @@ from hadb_core.ops import (
     system_facts,
     volume,
 )
+from hadb_core.orch.open_ports import Trial
 from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
@@ -89,6 +91,7 @@ class Facts(TypedDict, total=False):
     fenced: fencing_facts.LastFencing | Error
     luns: list[storage_facts.CheckedLun] | Error
     offsite: str | Error
+    ports: Trial | Error
     reservations: dict[str, storage_facts.LunReservations] | Error
     sbd: SbdStatus | Error
     settings: list[str] | Error
@@ -96,6 +99,7 @@ class Facts(TypedDict, total=False):
     system: system_facts.System | Error
     takeover: Takeover | Error
     top: list[str] | Error
+    unbuilt: bool | Error
     unfit: list[ReturnedFinding] | Error
     volume: Volume | Error
 
@@ -200,6 +204,7 @@ _READERS: dict[str, Callable[[Host, Document], Facts]] = {
     "fenced": lambda _, settings: {"fenced": fencing_facts.last_fencing(settings)},
     "luns": lambda host, settings: {"luns": storage_facts.luns(host, settings["storage"])},
     "offsite": lambda host, _: {"offsite": attributes.asked(host.run_all, notices.OFFSITE)},
+    "ports": lambda host, settings: {"ports": port_trial.trial(host, settings)},
     "reservations": lambda host, settings: {"reservations": storage_facts.reservations(host, settings)},
     "sbd": lambda host, settings: {"sbd": sbd.status(host, settings)},
     "settings": lambda host, settings: {"settings": _setting_faults(host, settings)},
@@ -207,6 +212,7 @@ _READERS: dict[str, Callable[[Host, Document], Facts]] = {
     "system": lambda host, settings: {"system": system_facts.system(host, settings)},
     "takeover": lambda host, _: {"takeover": readiness.takeover(host)},
     "top": lambda host, _: {"top": host.top_environments()},
+    "unbuilt": lambda _, settings: {"unbuilt": port_trial.is_unbuilt(settings)},
     "unfit": lambda host, settings: {"unfit": fresh.findings(host.run_all, settings, host.pillar)},
     "volume": lambda host, settings: {
         "volume": volume.volume(host, settings["storage"]["vg"], settings["storage"]["lv"])

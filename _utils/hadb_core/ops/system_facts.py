@@ -7,7 +7,6 @@ import grp
 import json
 import os
 import pwd
-import re
 import socket
 import time
 from collections.abc import Callable
@@ -17,19 +16,15 @@ from typing import TypedDict, TypeVar
 from hadb_core import VERSION, files
 from hadb_core.backup.remote import restic
 from hadb_core.database import db_config, db_paths, db_tls
-from hadb_core.effects import ports, server_paths
+from hadb_core.effects import server_paths
 from hadb_core.fencing import ipmi_passwords
 from hadb_core.heartbeat.heartbeat_plan import Obstacle
 from hadb_core.host import Host
 from hadb_core.ops import heartbeat, network, server_tls
-from hadb_core.orch import firewall
 from hadb_core.pillar import document as documents
 from hadb_core.settings import Document, SystemUser
 
 _Value = TypeVar("_Value")
-
-_LEGACY_TABLES = ("/proc/net/ip_tables_names", "/proc/net/ip6_tables_names")
-_UFW_CONF = "/etc/ufw/ufw.conf"
 
 
 class IdLookup(TypedDict):
@@ -63,9 +58,6 @@ class System(TypedDict):
     ids: Ids
     cables: list[Obstacle]
     certificate_warnings: list[str]
-    firewall: dict[str, list[str]]  # hadb's ports that each chain surely keeps out
-    unread_firewall: str  # the front end whose rules cannot be read, if any
-    peer_port: str  # why the database's port on the other node cannot be reached, if so
     os: list[str]  # name and major release
     has_own_packages: bool
     placeholders: list[str]  # keys of secrets that are still the examples'
@@ -79,7 +71,6 @@ def system(host: Host, settings: Document) -> System:
     """Read the topic."""
     links = network.links(host)
     database, site = settings["database"], host.pillar.get("hadb")
-    peer = settings["nodes"][documents.peer_of(settings, socket.gethostname())]
     offsite = settings["backup"].get("offsite")
     mount_point = settings["storage"]["filesystem"]["mount_point"]
     return {
@@ -99,8 +90,6 @@ def system(host: Host, settings: Document) -> System:
         "ids": _ids(database["user"]),
         "cables": heartbeat.check(host, settings),
         "certificate_warnings": _certificate_warnings(host, settings),
-        **_packet_filter(host, settings),
-        "peer_port": ports.connect(peer["address"], database["port"], needs_listener=False),
         "os": [host.grains.get("os", ""), str(host.grains.get("osmajorrelease", ""))],
         "has_own_packages": "packages" in (site or {}),
         "placeholders": documents.placeholders(site),
@@ -136,25 +125,6 @@ def _certificate_warnings(host: Host, settings: Document) -> list[str]:
     if "tls" not in database:
         return []
     return server_tls.status(host, db_tls.names(settings), database["socket"]).get("warnings", [])
-
-
-class _PacketFilter(TypedDict):
-    firewall: dict[str, list[str]]
-    unread_firewall: str
-
-
-def _packet_filter(host: Host, settings: Document) -> _PacketFilter:
-    has_nft = host.find("nft")
-    ruleset = json.loads(host.run("nft", "--json", "list", "ruleset").out) if has_nft else {"nftables": []}
-    has_legacy = any("filter" in (files.read(table) or "") for table in _LEGACY_TABLES)
-    is_unread = has_legacy or firewall.has_foreign_rules(ruleset)
-    if not is_unread and not has_nft and host.find("iptables-save"):
-        is_unread = bool(re.search(r"\b(DROP|REJECT)\b", host.run("iptables-save").out))
-    uses_ufw = re.search(r"^ENABLED=yes", files.read(_UFW_CONF) or "", re.MULTILINE)
-    return {
-        "firewall": firewall.closed(ruleset, firewall.wanted(settings)),
-        "unread_firewall": ("ufw" if uses_ufw else "iptables") if is_unread else "",
-    }
 
 
 def _secrets_in_use(config_file: str) -> set[str]:

@@ -15,7 +15,7 @@ from hadb_core import restic_url, timeouts
 from hadb_core.database import db_config, db_memory, db_paths
 from hadb_core.errors import Refused
 from hadb_core.findings import MINION, Finding, absent, is_error, unfenceable, unreadable
-from hadb_core.orch import firewall
+from hadb_core.orch import open_ports
 from hadb_core.pillar import interfaces
 from hadb_core.pillar.document import digest, peer_of
 from hadb_core.storage import multipath_config, reservation, sbd, sbd_plan
@@ -61,7 +61,7 @@ def check(document: Document, facts: Facts) -> list[Finding]:
         _interfaces,
         _token,
         _clones,
-        _firewalls,
+        open_ports.blocked,
         _vips_free,
         _ids,
         _same_luns,
@@ -102,14 +102,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     found += [f"{node}: {one['found']}" for node, system in told.items() for one in system.get("cables", ()) if one.get("warning")]
     found += [f"{one.found}; {one.remedy}" for one in _token_below_bond(document) if not _is_new(document, facts)]
     found += [*_single_cpus(document, told), *_small_redo(document, told)]
-    of_corosync = [port for port in firewall.wanted(document) if port.protocol == "udp"]
-    return found + [
-        f"{node}: hadb cannot read the rules of {front_end}, and has tried only the database's port; "
-        f"Corosync needs {', '.join(firewall.opening(front_end, port) for port in of_corosync)}"
-        for node, system in told.items()
-        # Once the pair is built, the check of the membership tries them.
-        if (front_end := system.get("unread_firewall")) and not system.get("paths")
-    ]
+    return found
 
 
 def _small_redo(document: Document, systems: Facts) -> Iterator[str]:
@@ -162,7 +155,7 @@ def _single_cpus(document: Document, systems: Facts) -> Iterator[str]:
 
 def lasting(document: Document, facts: Facts) -> Iterator[Finding]:
     """Yield what of the preflight has to hold for ever: names, the pillar, versions, clocks, and that clients get in on either node."""
-    for one in (_identity, _versions, _clocks, _interfaces, _links, _firewalls):
+    for one in (_identity, _versions, _clocks, _interfaces, _links):
         yield from one(document, facts)
 
 
@@ -288,27 +281,6 @@ def _links(document: Document, facts: Facts) -> Iterator[Finding]:
                     "none",
                     f"`ip link show {name}` there, then its cable and its switch",
                 )
-
-
-def _firewalls(document: Document, facts: Facts) -> Iterator[Finding]:
-    for node, system in _systems(facts):
-        for chain, ports in system.get("firewall", {}).items():
-            rules = ", ".join(
-                f"`nft insert rule {chain} {protocol.lower()} dport {number} accept`" for protocol, number in map(str.split, ports)
-            )
-            yield Finding(
-                node,
-                "firewall",
-                f"{', '.join(ports)} to be open",
-                f"the firewall's chain {chain} blocks it",
-                f"{rules}, and the same in the file that loads the firewall at boot",
-            )
-        peer, port = peer_of(document, node), firewall.Port("tcp", document["database"]["port"])
-        tried = facts.get(peer, {}).get("system", {}).get("peer_port")
-        # Rules that can be read have had their say; they may open the port on the VIPs alone.
-        if tried and (front_end := system.get("unread_firewall")):
-            remedy = f"{firewall.opening(front_end, port)} on {node}"
-            yield Finding(node, "firewall", f"{port} to be open", f"that {peer} cannot connect to it ({tried})", remedy)
 
 
 def _vips_free(document: Document, facts: Facts) -> Iterator[Finding]:

@@ -40,6 +40,7 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
         "mount_point": storage["filesystem"]["mount_point"],
         "failover_after": storage.get("failover_after", 0),
         "database": {key: database[key] for key in _OF_DATABASE}
+        | {"node_addresses": {name: one["address"] for name, one in document["nodes"].items()}}
         | ({"tls": True} if "tls" in database else {}),
         "backup": _of_backups(document),
         "vips": {name: [vip["address"], nics[vip["interface"]]] for name, vip in vips.items()},
@@ -70,11 +71,15 @@ def _addresses(node: Mapping[str, Any]) -> list[str]:
     return [node["address"], *node["links"], *([node["bmc"]["address"]] if "bmc" in node else [])]
 
 
+def relay_port(document: Mapping[str, Any]) -> int:
+    """Return the port below Corosync's: firewalls that were set up for Corosync 1 or 2 allow it."""
+    return int(document["corosync"]["port"]) - 1
+
+
 def _of_relay(document: Mapping[str, Any], node: str) -> list[list[str | int]]:
-    """Return the links, with the port below Corosync's: firewalls that were set up for Corosync 1 or 2 allow it."""
     peer = document["nodes"][peer_of(document, node)]
     pairs = zip(document["nodes"][node]["links"], peer["links"], strict=True)
-    return [[own, other, document["corosync"]["port"] - 1] for own, other in pairs]
+    return [[own, other, relay_port(document)] for own, other in pairs]
 
 
 def _of_sbd(document: Mapping[str, Any]) -> dict[str, Any]:

@@ -3,7 +3,7 @@
 Instruction = tuple[int, int, int, int]
 """Code, how many to skip where true, how many where false, and a constant."""
 
-LOAD_BYTE, LOAD_HALF, LOAD_LENGTH = 0x30, 0x28, 0x80
+LOAD_BYTE, LOAD_HALF, LOAD_WORD, LOAD_LENGTH = 0x30, 0x28, 0x20, 0x80
 LOAD_BYTE_AT_X, LOAD_HALF_AT_X, LOAD_WORD_AT_X = 0x50, 0x48, 0x40
 SET_X, TO_X, IPV4_HEADER_TO_X = 0x01, 0x07, 0xB1
 AND, SHIFT_RIGHT, ADD_X, SUBTRACT_X = 0x54, 0x74, 0x0C, 0x1C

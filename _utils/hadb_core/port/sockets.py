@@ -11,6 +11,7 @@ import socket
 import struct
 from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 
+from hadb_core.effects import netlink
 from hadb_core.port.bpf import Instruction
 
 _PIDFD_GETFD = 438  # the same on every architecture
@@ -34,7 +35,10 @@ def tcp(address: str) -> socket.socket:
 
 def is_local(address: str) -> bool:
     """Return whether this node has an address."""
-    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
+    if ":" in address:
+        # With net.ipv6.ip_nonlocal_bind, a socket takes any address.
+        return netlink.has_ipv6_address(address)
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         try:
             probe.bind((address, 0))
             # With net.ipv4.ip_nonlocal_bind only this fails. No packet is sent.

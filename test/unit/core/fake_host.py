@@ -34,7 +34,7 @@ from hadb_core.checks import (
     table,
 )
 from hadb_core.database import db_apparmor, db_config, db_server
-from hadb_core.effects import block, cluster, daemon, db_client, option_trial, places, watchdog
+from hadb_core.effects import block, cluster, daemon, db_client, netlink, option_trial, places, watchdog
 from hadb_core.monitor import node, peer, release, schedule, service
 from hadb_core.pacemaker import cib_health
 from hadb_core.pillar import services
@@ -73,6 +73,7 @@ class Host:
         self.name, self.other = ("db1", "db2") if is_active else ("db2", "db1")
         self.space, self.bmc_faults, self.ran = [], [], []
         self.source = "10.20.0.11"
+        self.kinds = dict.fromkeys(("vec0", "vec1", "vec2", "eth0", "eth1"), "")
         self.attributes = {
             (notices.SERVICE, self.other): notices.WELL,
             (notices.FITNESS, self.other): notices.FIT,
@@ -309,6 +310,7 @@ class Host:
         self.patch.setattr(reports.of_heartbeat, "__defaults__", (notices.OF_COROSYNC,))
         self.patch.setattr(places, "space", lambda _paths: self.space)
         self.patch.setattr(network, "_source_for", lambda _host: self.source)
+        self.patch.setattr(netlink, "kinds", lambda: self.kinds.items())
         self.patch.setattr(socket, "gethostname", lambda: self.name)
         self.patch.setattr(heartbeat, "VOTE_RETURNS", 0)
         self.patch.setattr(pacemaker, "SAVE_PAUSE", 0)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import errno
 import json
+import math
 import os
 import time
 import xml.etree.ElementTree as ET
@@ -22,6 +23,8 @@ from hadb_core.checks import table
 from hadb_core.database import db_directories
 from hadb_core.effects import daemon, known_bmcs, redfish, sbd_lun
 from hadb_core.findings import finding
+from hadb_core.monitor import own_port
+from hadb_core.port import arrivals
 from hadb_core.process import directly
 from hadb_core.storage import multipath_config, sbd
 
@@ -108,6 +111,13 @@ def mute_relay(host):
 def unsigned_relay(host):
     host.monitor._clients.relay.hear(b"hadb1" + bytes(16))
     mute_relay(host)
+
+
+def close_port(host):
+    host.attributes[own_port.ATTRIBUTE, host.other] = own_port.OPEN
+    host.watch(1)
+    host.monitor._own_port.judge(arrivals.Seen("vec0", has_passed=False))
+    host.monitor._own_port._kept_out_at = math.inf  # the SYNs go on coming
 
 
 def fill_volume(host):
@@ -481,6 +491,8 @@ HARMS = (
          lambda host: host.write("corosync.conf", host.of_corosync("pair.conf").replace("5406", "6000"))),
     Harm("bond-cable-lost", "eth1 of the bond vec1 has no link", bond),
     Harm("token-below-bond", "802.3ad bond bond0 takes up to 3500 ms", with_one_bond),
+    Harm("link-unwatched", "vec1 is of the kind team", lambda host: host.kinds.update(vec1="team")),
+    Harm("port-closed", "does not let db1 in at TCP port 3306", later=close_port),
     Harm("bond-unwatched", "takes 90 s", lambda host: with_one_bond(host, lacp_rate="slow 0")),
     Harm("cib-unsaved", "is older", lambda host: host.cib.set("epoch", "9999")),
     Harm("bmc-key", f"it shows the key {NEW_KEY}, but hadb knows {KEY}", with_redfish(NEW_KEY)),

@@ -54,7 +54,6 @@ class Node:
         self.answers = {
             "ip -json address": json.dumps(LINKS),
             "ip -json neighbour": "[]",
-            "nft --json list ruleset": '{"nftables": []}',
         }
         self.host = Host(
             run_all=self.run_all,
@@ -78,7 +77,6 @@ def node(monkeypatch):
     monkeypatch.setattr("socket.gethostname", lambda: "db1")
     # Nothing is sent to the lab's addresses.
     monkeypatch.setattr(network, "_udp_socket", MagicMock())
-    monkeypatch.setattr("hadb_core.effects.ports.connect", lambda *_, **__: "")
     monkeypatch.setattr(cib, "status", lambda _host: BLANK)
     monkeypatch.setattr(heartbeat, "check", lambda *_: [])
     return Node()

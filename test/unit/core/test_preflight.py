@@ -478,16 +478,6 @@ def test_a_release_of_ubuntu_without_package_names_is_refused(release, passes):
     assert said(facts) == ""
 
 
-def test_rules_that_cannot_be_read_are_tried_from_the_other_node_and_named():
-    facts = blank()
-    facts["db1"]["system"]["peer_port"] = "no answer"
-    assert said(facts) == "" and warnings(document(), facts) == []
-    facts["db2"]["system"]["unread_firewall"] = "ufw"
-    assert "db1 cannot connect to it (no answer). What to do: `ufw allow 3306/tcp` on db2" in said(facts)
-    facts["db1"]["system"]["peer_port"] = ""
-    assert said(facts) == "" and "`ufw allow 5406/udp`" in warnings(document(), facts)[0]
-
-
 def test_a_new_cluster_is_told_the_redo_log_for_its_buffer_pool_and_a_built_one_is_left_to_verify():
     site, facts = document(), blank()
     site["database"]["settings"]["innodb_buffer_pool_size"] = "64G"

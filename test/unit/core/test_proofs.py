@@ -43,9 +43,6 @@ def test_no_proof_holds_on_facts_that_cannot_be_read(proof):
 
 def test_a_standby_that_would_let_no_client_in_is_told_while_all_is_well():
     facts = whole()
-    facts["db2"]["system"]["firewall"] = {"inet filter input": ["TCP 3306"]}
-    assert "db2, firewall: expected TCP 3306 to be open" in said("nodes", facts)
-    facts = whole()
     del facts["db2"]["system"]["interfaces"]["vec0"]
     assert "db2, network: expected the interface vec0" in said("nodes", facts)
     facts = whole()

@@ -1,0 +1,69 @@
+"""What a build and the monitor make of packets that did or did not get in."""
+
+from __future__ import annotations
+
+import pretended
+import pytest
+from fake_host import Host
+from fake_master import FakeMaster
+
+from hadb_core.monitor import own_port
+from hadb_core.notices import GOOD
+from hadb_core.orch import open_ports
+from hadb_core.port.arrivals import Seen
+
+
+def pair(outcome, built=()):
+    known = {
+        node: pretended.known(node, built=False) | {"unbuilt": node not in built} for node in ("db1", "db2")
+    }
+    tried = {"user": "Corosync", "port": "UDP 5405", "address": "172.16.1.2", "outcome": outcome}
+    known["db2"]["ports"] = {"tried": [tried], "opening": "`ufw allow 5405/udp`", "quorum_device": ""}
+    return known
+
+
+def passed(known, **how):
+    def answer(node):
+        return lambda topics, **_: {topic: known[node][topic] for topic in topics}
+
+    master = FakeMaster(hadb_facts={node: answer(node) for node in known})
+    module = master.states("_states/hadb.py", opts={"test": False})
+    module._PAUSE = 0
+    return module.preflight_passed("x", ["luns", "ports"], **how)
+
+
+def test_a_blocked_port_stops_a_build_with_the_command_of_its_node():
+    ret = passed(pair("blocked"))
+    assert ret["result"] is False
+    assert "UDP 5405 at 172.16.1.2 for Corosync. What to do: on db2, `ufw allow 5405/udp`" in ret["comment"]
+
+
+def test_no_packet_is_sent_where_one_node_is_in_a_cluster():
+    assert passed(pair("blocked", built=["db1"]))["result"] is True
+
+
+def test_a_silent_link_stops_a_build_only_once_it_has_been_set_up():
+    assert passed(pair("lost"))["result"] is True
+    assert "no packet from db1 arrives at UDP 5405" in passed(pair("lost"), links_within=0.01)["comment"]
+
+
+@pytest.mark.parametrize("outcome", ["lost", "no address", "other network"])
+def test_what_was_not_tried_is_said(outcome):
+    (said,) = open_ports.untried(pair(outcome))
+    assert said.startswith("whether db2 lets in UDP 5405")
+
+
+@pytest.mark.parametrize(("of_active", "is_found"), [(own_port.OPEN, True), ("", False)])
+def test_a_closed_port_counts_only_beside_an_open_one_and_never_against_a_failover(
+    monkeypatch, tmp_path, of_active, is_found
+):
+    host = Host(monkeypatch, tmp_path, is_active=False).start()
+    host.attributes[own_port.ATTRIBUTE, "db1"] = of_active
+    host.watch(1)
+    host.monitor._own_port.judge(Seen("vec0", has_passed=False))
+    host.watch(1)
+    assert ("port-closed" in [one["code"] for one in host.unfit()]) == is_found
+    assert host.health == GOOD
+    host.monitor._own_port.judge(Seen("vec0", has_passed=True))
+    host.watch(1)
+    assert host.line().startswith("OK")
