@@ -517,7 +517,7 @@ def test_an_old_master_is_told_before_its_pillar_is_judged(master):
 def test_the_check_lets_good_nodes_pass(master):
     master.facts = whole()
     assert said(master.runner.check()) == {"pillar": "valid", "preflight": "passed", "warnings": [LONE]}
-    topics = ["system", "luns", "sbd", "bmc", "cipher_zero", "configuration", "settings", "top"]
+    topics = ["system", "luns", "sbd", "bmc", "cipher_zero", "configuration", "settings", "top", "unbuilt"]
     assert master.topics == [[topics]]
 
 

@@ -23,10 +23,9 @@ def pair(outcome, built=()):
 
 
 def passed(known, **how):
-    def answer(node):
-        return lambda topics, **_: {topic: known[node][topic] for topic in topics}
-
-    master = FakeMaster(hadb_facts={node: answer(node) for node in known})
+    before = {node: {topic: told[topic] for topic in ("luns", "unbuilt")} for node, told in known.items()}
+    tried = {node: {"ports": told["ports"]} for node, told in known.items()}
+    master = FakeMaster(hadb_facts=[before, tried] * 2)
     module = master.states("_states/hadb.py", opts={"test": False})
     module._PAUSE = 0
     return module.preflight_passed("x", ["luns", "ports"], **how)
@@ -44,7 +43,7 @@ def test_no_packet_is_sent_where_one_node_is_in_a_cluster():
 
 def test_a_silent_link_stops_a_build_only_once_it_has_been_set_up():
     assert passed(pair("lost"))["result"] is True
-    assert "no packet from db1 arrives at UDP 5405" in passed(pair("lost"), links_within=0.01)["comment"]
+    assert "no packet from db1 arrives at UDP 5405" in passed(pair("lost"), links_within=1e-9)["comment"]
 
 
 @pytest.mark.parametrize("outcome", ["lost", "no address", "other network"])
@@ -59,11 +58,11 @@ def test_a_closed_port_counts_only_beside_an_open_one_and_never_against_a_failov
 ):
     host = Host(monkeypatch, tmp_path, is_active=False).start()
     host.attributes[own_port.ATTRIBUTE, "db1"] = of_active
-    host.watch(1)
+    host.watch(5)
     host.monitor._own_port.judge(Seen("vec0", has_passed=False))
-    host.watch(1)
+    host.watch(5)
     assert ("port-closed" in [one["code"] for one in host.unfit()]) == is_found
     assert host.health == GOOD
     host.monitor._own_port.judge(Seen("vec0", has_passed=True))
-    host.watch(1)
+    host.watch(5)
     assert host.line().startswith("OK")
