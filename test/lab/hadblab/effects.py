@@ -130,8 +130,9 @@ def make_directories(run: RunDir, topology: Topology) -> None:
 def describe(run: RunDir, record: Record, topology: Topology) -> None:
     """Write how to start and how to reach each node."""
     run.ssh_config.write_text(ssh.config(run, topology, record.ssh_key))
-    run.program.write_text(uml.program(record.kernel))
-    run.program.chmod(0o755)
+    for role, base in record.bases.items():
+        run.program(role).write_text(uml.program(base))
+        run.program(role).chmod(0o755)
     for node in topology.nodes.values():
         delay = node.bmc.power_off_seconds if node.bmc else 0
         power.store(container.kernel_of(run, record, node) if node.is_container else uml.kernel_of(run, record, topology, node), delay)

@@ -86,7 +86,7 @@ class Cache:
         final = self.home / artefact.directory
         if final.is_dir():
             return final
-        waits = partial(self._say, f"{artefact.name}: another builder is making it")
+        waits = partial(self.say, f"{artefact.name}: another builder is making it")
         with locked(self.home / f"{artefact.name}{_LOCK}", waits):
             if not final.is_dir():
                 self._build(artefact.name, final, build)
@@ -99,14 +99,14 @@ class Cache:
         shutil.rmtree(unfinished, ignore_errors=True)
         unfinished.mkdir()
         begun = time.monotonic()
-        self._say(f"{name}: building")
+        self.say(f"{name}: building")
         try:
             build(unfinished)
             unfinished.rename(final)
         except BaseException:
             shutil.rmtree(unfinished, ignore_errors=True)
             raise
-        self._say(f"{name}: built in {time.monotonic() - begun:.0f} s")
+        self.say(f"{name}: built in {time.monotonic() - begun:.0f} s")
 
     def prune(self) -> list[str]:
         """Remove finished artefacts that nothing asked for since this cache was opened.
@@ -121,7 +121,8 @@ class Cache:
             removed.append(path.name)
         return removed
 
-    def _say(self, message: str) -> None:
+    def say(self, message: str) -> None:
+        """Tell a line of progress, with the seconds since this cache was opened."""
         self.progress(f"[{time.monotonic() - self._started:5.0f} s] {message}")
 
 

@@ -15,6 +15,7 @@ from hadblab.image_root import IMAGE, enter, install, packages
 SIZES = {"node": 8, "san": 4, "master": 4}
 # AppArmor's profiles of programs that an image has.
 _PROFILES = {"lsb_release", "unix-chkpwd"}
+_ONEDIR = IMAGE / "like_onedir.py"
 ENABLED = {
     "node": ["salt-minion.service"],
     "san": [],
@@ -37,11 +38,11 @@ def inputs(role: str) -> str:
     """Return the hash of the files that an image of this ``role`` is made from."""
     trees = [IMAGE / "overlay" / name for name in _overlays(role)]
     lists = [IMAGE / "packages" / f"{role}.txt"]
-    return digest_files(IMAGE / "enter", IMAGE / "masked-units.txt", *lists, *trees)
+    return digest_files(IMAGE / "enter", IMAGE / "masked-units.txt", _ONEDIR, *lists, *trees)
 
 
 def build(target: Path, role: str, parts: Parts) -> None:
-    """Write ``target/base.img``, the disk of machines of this ``role``.
+    """Write ``target/base.img``, the disk of machines of this ``role``, and beside it a link to the kernel that it has the modules of.
 
     :param role: ``node``, ``san`` or ``master``.
     :raises LabError: a step failed; ``target`` is to be thrown away then.
@@ -59,6 +60,7 @@ def build(target: Path, role: str, parts: Parts) -> None:
     _units(root, ENABLED[role])
     if parts.salt is not None:
         image_salt.unpack(parts.salt, root)
+        _like_onedir(root)
     if parts.repository is not None:
         shutil.copytree(parts.repository, root / image_repo.PLACE)
         image_repo.use_only(root)
@@ -70,6 +72,7 @@ def build(target: Path, role: str, parts: Parts) -> None:
     pack(root, image, SIZES[role])
     shutil.rmtree(root)
     image.chmod(0o444)
+    (target / image_kernel.KERNEL).symlink_to(parts.kernel / image_kernel.KERNEL)
 
 
 def _overlays(role: str) -> list[str]:
@@ -97,6 +100,13 @@ def _units(root: Path, enabled: list[str]) -> None:
             mask = root / "etc/systemd/system" / unit
             mask.unlink(missing_ok=True)
             mask.symlink_to("/dev/null")
+
+
+def _like_onedir(root: Path) -> None:
+    """Let Salt's Python, and no other, begin with ``like_onedir``. Debian's own ``sitecustomize`` would hide one of ours."""
+    (site,) = root.glob(f"{image_salt.PREFIX[1:]}/lib/python3*/site-packages")
+    shutil.copyfile(_ONEDIR, site / _ONEDIR.name)
+    (site / f"{_ONEDIR.stem}.pth").write_text(f"import {_ONEDIR.stem}\n")
 
 
 def _lighten(root: Path) -> None:

@@ -32,12 +32,12 @@ _WORKERS = 2
 class Images:
     """What the lab boots.
 
-    :param kernel: a program that is the nodes' kernel.
-    :param base: read-only ext4 images by role (``node``, ``san``, ``master``).
+    :param kernel: the release of the database nodes' kernel.
+    :param base: read-only ext4 images by role (``node``, ``san``, ``master``), each with its kernel beside it.
     :param ssh_key: private key that root on every machine accepts.
     """
 
-    kernel: Path
+    kernel: str
     base: dict[str, Path]
     ssh_key: Path
 
@@ -92,7 +92,8 @@ class _Build:
         """Start all independent builds, then put the images together one by one."""
         keys = self._keys()
         salts = {d: self._pool.submit(self._salt, d) for d in dict.fromkeys([distro, _AROUND])}
-        kernel = self._pool.submit(self._kernel)
+        kernels = {"around": self._pool.submit(self._kernel, image_kernel.PORTABLE_SUITE)}
+        kernels["node"] = self._pool.submit(self._kernel_of_nodes, distro, kernels["around"])
         bases = {"node": self._pool.submit(self._base, distro, ("common", "node"))}
         bases["around"] = self._pool.submit(self._base, _AROUND, ("common",))
         repository = self._repository(distro, bases["node"].result())
@@ -100,7 +101,7 @@ class _Build:
         def image(role: str, base: str, salt: Future[Path] | None, repo: Path | None) -> Path:
             archive = salt.result() / image_salt.ARCHIVE if salt else None
             parts = image_node.Parts(
-                bases[base].result() / "root", kernel.result(), keys, archive, repo
+                bases[base].result() / "root", kernels[base].result(), keys, archive, repo
             )
             made_from = map(str, (parts.base, parts.kernel, keys, archive, repo))
             sources = _sources("image_node", "image_disk", "image_repo", "image_root")
@@ -115,7 +116,7 @@ class _Build:
             "master": self._pool.submit(image, "master", "around", salts[_AROUND], None),
         }
         return Images(
-            kernel=kernel.result() / image_kernel.KERNEL,
+            kernel=image_kernel.release(kernels["node"].result()),
             base={role: future.result() / "base.img" for role, future in made.items()},
             ssh_key=keys / "id_ed25519",
         )
@@ -128,10 +129,18 @@ class _Build:
 
         return self._cache.get(Artefact("keys", digest("keys")), build)
 
-    def _kernel(self) -> Path:
-        artefact = Artefact("kernel", digest(str(self._cache.home), _sources("image_kernel")))
+    def _kernel_of_nodes(self, distro: str, portable: Future[Path]) -> Path:
+        own = self._kernel(SUITES[distro])
+        if image_kernel.boots(own):
+            return own
+        instead = image_kernel.release(portable.result())
+        self._cache.say(f"Linux {image_kernel.release(own)} of {distro} does not boot on this host: the nodes get {instead}")
+        return portable.result()
+
+    def _kernel(self, suite: str) -> Path:
+        artefact = Artefact(f"kernel-{suite}", digest(str(self._cache.home), _sources("image_kernel")))
         final = self._cache.home / artefact.directory
-        return self._cache.get(artefact, lambda target: image_kernel.build(target, final))
+        return self._cache.get(artefact, lambda target: image_kernel.build(target, final, suite))
 
     def _base(self, distro: str, lists: tuple[str, ...]) -> Path:
         wanted = packages(*lists)
@@ -177,7 +186,7 @@ def main() -> int:
         return 1
     except KeyboardInterrupt:
         return 130
-    print(f"kernel  {images.kernel}")
+    print(f"kernel  Linux {images.kernel}")
     for role, path in images.base.items():
         print(f"{role:7} {path}")
     print(f"ssh key {images.ssh_key}")

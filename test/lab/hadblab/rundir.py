@@ -65,11 +65,6 @@ class RunDir:
         return self.root / "uml"
 
     @property
-    def program(self) -> Path:
-        """What kernels are started by."""
-        return self.root / "linux.uml"
-
-    @property
     def ssh_config(self) -> Path:
         """ssh's configuration: ``ssh -F`` this file reaches every node by name."""
         return self.root / "ssh" / "config"
@@ -78,6 +73,10 @@ class RunDir:
     def snapshots(self) -> Path:
         """The directory of this lab's snapshots; outlives the lab."""
         return self.home / "snapshots" / self.name
+
+    def program(self, role: str) -> Path:
+        """Return what the kernels of machines of one role are started by."""
+        return self.root / f"{role}-linux.uml"
 
     def node(self, name: str) -> Path:
         """Return the directory of one node."""
@@ -135,6 +134,7 @@ class Record:
     """What a lab was started with.
 
     :param phase: ``starting`` or ``up``; a lab found in ``starting`` was interrupted.
+    :param kernel: the release of the database nodes' kernel.
     :param images: fingerprint of each role's image.
     :param topology: the topology as a document.
     :param pillar: the pillar file, absolute.

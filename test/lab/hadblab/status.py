@@ -23,6 +23,7 @@ def collect(run: RunDir, record: Record, topology: Topology) -> dict[str, Any]:
             "lab": run.name,
             "phase": record.phase,
             "distro": record.distro,
+            "kernel": record.kernel,
             "salt": record.salt,
             "namespace": run.namespace,
             "directory": str(run.root),
@@ -35,7 +36,7 @@ def collect(run: RunDir, record: Record, topology: Topology) -> dict[str, Any]:
 
 def render(state: dict[str, Any]) -> str:
     """Return a state as lines for a terminal."""
-    lines = [f"lab {state['lab']} ({state['phase']}): database nodes {state['distro']}, Salt {state['salt']}"]
+    lines = [f"lab {state['lab']} ({state['phase']}): database nodes {state['distro']}, Linux {state['kernel']}, Salt {state['salt']}"]
     for name, node in state["nodes"].items():
         addresses = " ".join(f"{card}={address or '-'}" for card, address in node["addresses"].items())
         reachable = "ssh" if node["ssh"] else "no ssh"

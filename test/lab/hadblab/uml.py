@@ -6,12 +6,14 @@ import os
 from pathlib import Path
 
 from hadblab.addresses import mac, machine_id, tap
+from hadblab.image_kernel import KERNEL
 from hadblab.kernel import Kernel
 from hadblab.rundir import Record, RunDir
 from hadblab.topology import Node, Topology
 
 # What a server's firmware does is of no interest here, but it takes its time and nobody else's processor.
 FIRMWARE = 'sleep {}; exec "$@"'
+_RESERVE_KIB = 32768
 LOADER = "loader"
 """A file of the first own disk, an ext2: the name of an initramfs there, and words for the kernel's command line."""
 # A kernel that restarts executes what it was called by. Cards that it has left open would then not be had a second time.
@@ -33,19 +35,21 @@ os.execv({kernel!r}, sys.argv)
 """
 
 
-def program(kernel: str) -> str:
-    """Return the text of the program that nodes are started by, and that they become again when they reboot."""
-    return _PROGRAM.format(kernel=kernel, loader=LOADER)
+def program(base: str) -> str:
+    """Return the text of the program that machines of an image are started by, and become again when they reboot."""
+    return _PROGRAM.format(kernel=str(Path(base).with_name(KERNEL)), loader=LOADER)
 
 
 def kernel_of(run: RunDir, record: Record, topology: Topology, node: Node) -> Kernel:
     """Return how one node is started."""
     argv = [
         *_kept(topology, node),
-        str(run.program),
+        str(run.program(node.role)),
         f"mem={node.memory_mib}M",
-        # A quarter faster than ptrace.
+        # A quarter faster than ptrace, which is all that the kernels of Debian 12 and 13 have. They ignore the word.
         "seccomp=on",
+        # A card takes 64 KiB for each frame without waiting for memory, and stays dead if that fails once.
+        f"sysctl.vm.min_free_kbytes={_RESERVE_KIB}",
         *_disks(run, record, topology, node),
         "root=/dev/ubda", "rw", "quiet", "panic=1",
         "con=null", "con0=null,fd:1", "ssl=null",

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from hadblab import image_disk, image_root, images
+from hadblab import image_disk, image_kernel, image_root, images
 from hadblab.errors import LabError
 from hadblab.image_cache import Artefact, Cache, digest_files
 from hadblab.run import run
@@ -104,3 +104,18 @@ def test_command_that_is_not_there_and_one_that_hangs_are_lab_errors():
         run(["/nonexistent/program"])
     with pytest.raises(LabError, match="no end after"):
         run(["sleep", "60"], timeout=0.1)
+
+
+@pytest.mark.parametrize(
+    ("console", "boots"),
+    [
+        ('until [ "$1" = -- ]; do shift; done; shift; echo "$* root=98:0"; echo Kernel panic', True),
+        ('echo "Kernel command line: $*"; echo "ptrace set fp regs failed, errno = 14"', False),
+    ],
+)
+def test_a_kernel_boots_only_if_its_first_process_speaks(tmp_path: Path, console: str, *, boots: bool):
+    kernel = tmp_path / image_kernel.KERNEL
+    # As the real one ends, either way.
+    kernel.write_text(f"#!/bin/sh\n{console}\nkill 0\n")
+    kernel.chmod(0o755)
+    assert image_kernel.boots(tmp_path) is boots

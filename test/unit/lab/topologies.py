@@ -26,7 +26,7 @@ def default() -> Topology:
 def record(**changes: Any) -> Record:
     values: dict[str, Any] = {
         "phase": "up", "distro": "debian13", "salt": "3008.3", "topology": document(), "pillar": "/p.sls",
-        "kernel": "/k/linux.uml", "bases": {"node": "/n.img", "san": "/s.img", "master": "/m.img"},
+        "kernel": "6.12.113", "bases": {"node": "/n.img", "san": "/s.img", "master": "/m.img"},
         "images": {"node": "n1", "san": "s1", "master": "m1"}, "ssh_key": "/k/key",
     }  # fmt: skip
     return Record(**{**values, **changes})
