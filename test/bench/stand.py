@@ -64,7 +64,7 @@ def machine(lab: Lab) -> dict[str, str]:
     return {
         "when": time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime()),
         "machine": f"{os.cpu_count()} cores, {platform.system()} {platform.release()}, load {os.getloadavg()[0]:.1f}",
-        "nodes": "; ".join(said),
+        "nodes": "; ".join([*said, f"Linux {lab.kernel}"]),
         "salt": os.environ.get("SALT", "3008.3"),
         "commit": commit(),
     }

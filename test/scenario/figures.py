@@ -40,7 +40,7 @@ def controls(path: Path) -> str:
     rows = [(one["broken"], one["catcher"], one["verdict"], one["commit"]) for one in played]
     caught = sum(one["verdict"] == "caught" for one in played)
     return "\n".join([
-        _origin(path, (one["commit"] for one in played)),
+        _origin(path, (one["commit"] for one in played), (one.get("kernel", "") for one in played)),
         f"{caught} of {len(played)} were caught, in {clock(sum(one['took'] for one in played))}.", "",
         table(("broken", "by", "verdict", "code"), rows),
     ])  # fmt: skip
@@ -56,7 +56,7 @@ def chaos(path: Path) -> str:
     outages = [one.outage for one in outcomes if one.outage is not None]
     longest = f"; the longest outage of a client was {max(outages):.0f} s" if outages else ""
     writes = sum(one.writes for one in outcomes)
-    origin = _origin(path, (one.commit for one in outcomes))
+    origin = _origin(path, (one.commit for one in outcomes), (one.kernel for one in outcomes))
     return "\n".join([origin, *chaos_record.summary(records), "", f"In {took}, with {writes} acknowledged writes{longest}."])
 
 
@@ -116,10 +116,11 @@ def _by_line(value: Any) -> str:
     return json.dumps(value)
 
 
-def _origin(path: Path, commits: Iterable[str]) -> str:
-    """Return with what code a run's results came about, and on what day they were written."""
+def _origin(path: Path, commits: Iterable[str], kernels: Iterable[str]) -> str:
+    """Return with what code and kernel a run's results came about, and on what day they were written."""
     day = datetime.fromtimestamp(path.stat().st_mtime, timezone.utc)
-    return f"Code {', '.join(dict.fromkeys(commits))}, {day:%Y-%m-%d}."
+    on = "".join(f", Linux {release}" for release in dict.fromkeys(kernels) if release)
+    return f"Code {', '.join(dict.fromkeys(commits))}{on}, {day:%Y-%m-%d}."
 
 
 if __name__ == "__main__":

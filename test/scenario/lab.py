@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import platform
 import shlex
 import subprocess
 import sys
@@ -23,6 +24,7 @@ from hadblab.errors import LabError
 from hadblab.run import run as run_command
 from hadblab.rundir import RunDir, locate, read_record
 from scenario.formula.salt_result import failed, minions
+from scenario.results import note_kernel
 from scenario.timeline.deeds import LAB, Deed
 from scenario.verdict import events
 from scenario.verdict.sample import MOUNT, SERVER, VOLUME
@@ -142,6 +144,12 @@ class Lab:
         return next(name for name, node in record.topology["nodes"].items() if node["role"] == "san")
 
     @property
+    def kernel(self) -> str:
+        """The release of the database nodes' kernel; empty while the lab is down."""
+        record = read_record(self.run.record)
+        return platform.release() if self.has_containers else record.kernel if record else ""
+
+    @property
     def has_containers(self) -> bool:
         """Whether the database nodes are containers, which have no paths to the array."""
         record = read_record(self.run.record)
@@ -158,11 +166,14 @@ class Lab:
         """
         self._note(LAB, shlex.join(words))
         try:
-            return run_command([FRONT_END, *words], check=check, timeout=timeout)
+            done = run_command([FRONT_END, *words], check=check, timeout=timeout)
         except LabError as error:
             if words[0] in _FORMULA:
                 raise
             raise FrontEndError(str(error)) from error
+        if words[0] in ("up", "restore") and not done.returncode:
+            note_kernel(self.kernel)
+        return done
 
     def background(self, *words: str, log: Path) -> subprocess.Popen[bytes]:
         """Start the lab's front end with its output in a file, and return the process."""

@@ -9,6 +9,7 @@ from pathlib import Path
 from hadb_core import VERSION
 
 BUILD = Path(__file__).resolve().parents[2] / "build/scenario"
+KERNELS = BUILD / "kernels.txt"
 KEPT = BUILD.parents[1] / "test/results"
 # What the runs of this checkout count for: "1.2" from 1.2.0.dev0 on.
 RELEASE = ".".join(VERSION.split(".")[:2])
@@ -30,6 +31,8 @@ class Result:
         Seconds that the outage was allowed.
     cause
         What ``hadb.why`` said afterwards; empty if it was not asked.
+    kernel
+        The release of the database nodes' kernel.
     """
 
     name: str
@@ -42,6 +45,7 @@ class Result:
     cases: tuple[str, ...] = ()
     budget: float = 0.0
     cause: str = ""
+    kernel: str = ""
 
     @property
     def line(self) -> str:
@@ -63,6 +67,18 @@ def clock(seconds: float) -> str:
 def place(name: str, build: Path = BUILD) -> Path:
     """Return the directory of a scenario."""
     return build / name.replace(" ", "-")
+
+
+def note_kernel(release: str, file: Path = KERNELS) -> None:
+    """Write down that a lab was started on a kernel."""
+    file.parent.mkdir(parents=True, exist_ok=True)
+    with file.open("a", encoding="utf-8") as noted:
+        print(release, file=noted)
+
+
+def kernels(file: Path = KERNELS) -> list[str]:
+    """Return the kernels that labs were started on since the file was removed, each once."""
+    return list(dict.fromkeys(file.read_text(encoding="utf-8").split())) if file.exists() else []
 
 
 def read(file: Path) -> list[Result]:

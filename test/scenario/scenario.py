@@ -229,7 +229,7 @@ def _result(stage: Stage, scenario: Scenario, findings: list[str], began: float,
     fenced = sorted({event.node for event in events.powers(stage.lab.events(began)) if event.source == events.BMC})
     took = time.monotonic() - began
     result = Result(scenario.name, outage, fenced, findings, round(took, 1), len(log.acked), seen, scenario.cases)
-    return replace(result, budget=stage.pace.seconds(scenario.budget))
+    return replace(result, budget=stage.pace.seconds(scenario.budget), kernel=stage.lab.kernel)
 
 
 def _faults_of(step: Callable[[], object]) -> list[str]:

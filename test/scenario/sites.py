@@ -103,6 +103,7 @@ class Played:
     again: bool
     commit: str
     took: Mapping[str, float] = field(default_factory=dict)
+    kernel: str = ""
 
 
 def _speak_redfish(doc: dict[str, Any]) -> None:
@@ -329,14 +330,14 @@ def table(known: Mapping[str, Mapping[str, Any]]) -> str:
     rows = [(site.words, known[site.name]) for site in SITES if site.name in known]
     faults = list(dict.fromkeys(fault for _, one in rows for fault in one["outages"]))
     lines = [
-        ("site", *faults, "second run", *(f"`{verb}`" for verb in TIMED)),
-        ("---",) * (len(faults) + len(TIMED) + 2),
+        ("site", *faults, "second run", *(f"`{verb}`" for verb in TIMED), "kernel"),
+        ("---",) * (len(faults) + len(TIMED) + 3),
     ]
     for words, one in rows:
         held = [f"{one['outages'][fault]:.1f} s" if one["outages"].get(fault) else "-" for fault in faults]
         took = [f"{one['took'][verb]:.0f} s" if verb in one.get("took", {}) else "-" for verb in TIMED]
         verdict = "changes nothing" if one["again"] and not one["findings"] else "FAILED"
-        lines.append((words, *held, verdict, *took))
+        lines.append((words, *held, verdict, *took, one.get("kernel", "")))
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 

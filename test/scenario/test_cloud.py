@@ -62,7 +62,14 @@ def test_the_libraries_of_2023_1_fail_no_transaction_in_a_switchover(pair):
         finally:
             workers.kill()
     failed = len(done["errors"])
-    keep(SWITCHOVER, "20 busy workers of 2023.1", pauses, requests=done["commits"] + failed, failed=failed)
+    keep(
+        pair,
+        SWITCHOVER,
+        "20 busy workers of 2023.1",
+        pauses,
+        requests=done["commits"] + failed,
+        failed=failed,
+    )
     assert (done["errors"], done["rows"]) == ([], done["commits"])
 
 
@@ -70,12 +77,12 @@ def test_the_libraries_of_2023_1_fail_no_transaction_in_a_switchover(pair):
 def test_each_of_3000_pooled_connections_is_closed_or_reset(pair, event):
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    keep(event, "one connection", [play(pair, event, by_crm=True)])
+    keep(pair, event, "one connection", [play(pair, event, by_crm=True)])
     ready(pair)
     with network.threads(pair, 4) as threads, contextlib.ExitStack() as pool:
         for session in threads.map(network.login, [pair] * 3000):
             pool.enter_context(session)
-        keep(event, "3,000 pooled connections", [play(pair, event, by_crm=True)])
+        keep(pair, event, "3,000 pooled connections", [play(pair, event, by_crm=True)])
 
 
 @pytest.fixture(scope="module")

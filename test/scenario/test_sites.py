@@ -65,7 +65,7 @@ def test_site_is_built_and_taken_over(site: Site, say: Callable[[str], None], co
         findings = [finding for result in results for finding in result.findings]
         again = (told["result"], told["changed"]) == ("ok", [])
         outages = {one.name: one.outage for one in results[: len(_FAULTS)]}
-        sites.write(Played(site.name, outages, findings, again, code, took))
+        sites.write(Played(site.name, outages, findings, again, code, took, lab.kernel))
         assert not findings, "\n" + "\n".join(findings)
         assert again, told
         site.checked(lab)

@@ -63,7 +63,9 @@ def _compare(
         sides.build_release()
         tell("today's code upgrades it")
         sides.upgrade()
-        heading = "Measured {when} at commit {commit}.".format(**machine(stand.lab))
+        heading = "Measured {when} at commit {commit}, on Linux {kernel}.".format(
+            kernel=stand.lab.kernel, **machine(stand.lab)
+        )
         for number in range(1, rounds + 1):
             for side in (TODAY, release.name)[:: 1 if number % 2 else -1]:
                 with sides.booted(side):

@@ -38,6 +38,7 @@ class Outcome:
     took: float = 0.0
     writes: int = 0
     commit: str = ""
+    kernel: str = ""
 
     @property
     def line(self) -> str:
@@ -94,7 +95,7 @@ def outcome(step: Step, result: Result, commit: str) -> Outcome:
     # A traceback names this machine's paths, and the step's evidence has it.
     findings = [finding.partition("\n")[0] for finding in result.findings]
     return Outcome(step.number, step.kind, step.text, verdict(result.findings), result.outage, result.fenced,
-                   findings, list(result.cases), result.took, result.writes, commit)  # fmt: skip
+                   findings, list(result.cases), result.took, result.writes, commit, result.kernel)  # fmt: skip
 
 
 def upper_bound(failures: int, steps: int) -> float | None:

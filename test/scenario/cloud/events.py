@@ -26,9 +26,10 @@ LEFT_OVER = {
 }
 
 
-def keep(event, clients, pauses, **counts):
+def keep(lab, event, clients, pauses, **counts):
     file = results.BUILD / "cloud.json"
     row = {"event": event, "clients": clients, "pauses": [round(one, 1) for one in pauses], **counts}
+    row["kernel"] = lab.kernel
     print(row)
     # The rows of MySQL come from another site's run, and must outlast this one.
     known = json.loads(files.read(file) or files.text(KEPT / file.name))
@@ -121,6 +122,6 @@ def under_load(cloud, event, pools, times, server=""):
         "failed": len(load.failed),
         "stuck": stuck,
     }
-    keep(event, f"a cloud{server} with {pools} pools", pauses, **counts)
+    keep(lab, event, f"a cloud{server} with {pools} pools", pauses, **counts)
     assert left_over(lab) == {}
     return load.failed, left

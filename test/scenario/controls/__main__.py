@@ -106,7 +106,7 @@ class Controls:
         return control.judge(one.pattern, findings, trouble="; ".join(trouble)), findings
 
     def _keep(self, outcome: Outcome) -> None:
-        outcome = replace(outcome, commit=self._commit)
+        outcome = replace(outcome, commit=self._commit, kernel=self._session.lab.kernel)
         self.outcomes.append(outcome)
         control.write(self.outcomes, self._build)
         self._tell(f"  {outcome.verdict}: {outcome.why[:300]}")

@@ -58,6 +58,8 @@ class Outcome:
         Seconds, with bringing back a whole cluster first.
     commit
         Of which version of the formula.
+    kernel
+        On which kernel of the database nodes.
     """
 
     name: str
@@ -70,6 +72,7 @@ class Outcome:
     findings: list[str] = field(default_factory=list)
     took: float = 0.0
     commit: str = ""
+    kernel: str = ""
 
     @property
     def line(self) -> str:

@@ -54,7 +54,8 @@ class Report:
     def of_shards(self) -> str:
         """Return a table with each shard's last result."""
         return table(
-            ("shard", "result", "tests", "time", "tries", "day", "code"), map(self._row, self._shards)
+            ("shard", "result", "tests", "time", "tries", "day", "kernel", "code"),
+            map(self._row, self._shards),
         )
 
     def markdown(self) -> str:
@@ -84,7 +85,7 @@ class Report:
         verdict = ("FAILED" if last.failures else "passed") + (", to run again" if is_due else "")
         tests = f"{last.passed}, {last.skipped} skipped" if last.skipped else last.passed
         code = "this" if last.product == self._product else f"other: {last.product}, commit {last.commit}"
-        return name, verdict, tests, clock(last.seconds), tries, last.day, code
+        return name, verdict, tests, clock(last.seconds), tries, last.day, ", ".join(last.kernels), code
 
     def _failures(self) -> Iterator[Sequence[str]]:
         for one in self._failed_tries:

@@ -43,7 +43,7 @@ def _pytest_of(shard: Shard) -> Path:
 def try_once(shard: Shard) -> Try:
     """Run a shard with its output on the terminal. After an interrupt, return what it had found until then."""
     report, played = _REPORTS / f"{shard.name}.xml", results.BUILD / "results.json"
-    for stale in (report, played):
+    for stale in (report, played, results.KERNELS):
         stale.unlink(missing_ok=True)
     code, last_commit, began = product.fingerprint(), commit(), time.monotonic()
     exit_code, is_interrupted = _run(
@@ -66,6 +66,7 @@ def try_once(shard: Shard) -> Try:
         found.skips.total(),
         failures,
         is_interrupted,
+        kernels=results.kernels(),
         scenarios=results.read(played) if played.exists() else [],
     )
 

@@ -21,6 +21,8 @@ class Try:
         The hash of the product's files, and the last commit that changed them.
     failures
         A line for each test that failed.
+    kernels
+        Those of the database nodes in its labs.
     """
 
     shard: str
@@ -33,6 +35,7 @@ class Try:
     failures: list[str] = field(default_factory=list)
     is_interrupted: bool = False
     release: str = RELEASE
+    kernels: list[str] = field(default_factory=list)
     scenarios: list[Result] = field(default_factory=list)
 
     @property

@@ -97,7 +97,7 @@ class Session:
         self.state, self._broken, self.asked, self.restored = state, broken, 0, 0
         self.verbs: list[str] = []
         self.lab = SimpleNamespace(nodes=("db1", "db2"), status=lambda _node: SimpleNamespace(home=lambda _name: "db1"),
-                                   peer=lambda node: {"db1": "db2", "db2": "db1"}[node], verb=self.verbs.append)  # fmt: skip
+                                   peer=lambda node: {"db1": "db2", "db2": "db1"}[node], verb=self.verbs.append, kernel="6.12")  # fmt: skip
 
     def converged(self) -> Any:
         self.asked += 1

@@ -58,7 +58,7 @@ def kept(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 LAB = SimpleNamespace(run=None, nodes=("db1", "db2"), array="san", mount="/m", volume="v", addresses=[], ways={}, events=lambda since: [],
-                      look_over=lambda network: None)  # fmt: skip
+                      look_over=lambda network: None, kernel="6.12")  # fmt: skip
 
 
 def nothing(_stage: object) -> None:
@@ -72,7 +72,7 @@ def broken(_stage: object) -> None:
 
 def test_scenario_that_holds_leaves_its_timeline_with_the_fault_in_words(kept: list[str], tmp_path: Path) -> None:
     result = play(LAB, Scenario("calm", nothing), tmp_path)
-    assert (result.findings, kept) == ([], ["timeline of Nothing happens."])
+    assert (result.findings, result.kernel, kept) == ([], "6.12", ["timeline of Nothing happens."])
 
 
 def test_scenario_that_goes_wrong_leaves_its_timeline_and_evidence(kept: list[str], tmp_path: Path) -> None:

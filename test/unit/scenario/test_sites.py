@@ -32,13 +32,15 @@ def test_the_table_has_the_last_result_of_each_site_that_was_played(tmp_path: Pa
     sites.write(Played("bond", {"power cut": 7.0, "frozen node": 9.0}, ["I5: x"], True, "abc"), tmp_path)
     sites.main(tmp_path / "results.json", page, kept)
     took = {"hadb.deploy": 20.4, "hadb.status": 3.0, "hadb.verify": 7.6}
-    sites.write(Played("bond", {"power cut": 7.0, "frozen node": 9.0}, [], True, "abd", took), tmp_path)
+    sites.write(
+        Played("bond", {"power cut": 7.0, "frozen node": 9.0}, [], True, "abd", took, "6.12"), tmp_path
+    )
     sites.main(tmp_path / "results.json", page, kept)
     assert page.read_text().splitlines()[3:7] == [
-        "| site | power cut | frozen node | second run | `hadb.deploy` | `hadb.status` | `hadb.verify` |",
-        "| --- | --- | --- | --- | --- | --- | --- |",
-        "| one heartbeat cable, and the servers' network as second link | 6.5 s | - | changes nothing | - | - | - |",
-        "| a bond of both heartbeat cables | 7.0 s | 9.0 s | changes nothing | 20 s | 3 s | 8 s |",
+        "| site | power cut | frozen node | second run | `hadb.deploy` | `hadb.status` | `hadb.verify` | kernel |",
+        "| --- | --- | --- | --- | --- | --- | --- | --- |",
+        "| one heartbeat cable, and the servers' network as second link | 6.5 s | - | changes nothing | - | - | - |  |",
+        "| a bond of both heartbeat cables | 7.0 s | 9.0 s | changes nothing | 20 s | 3 s | 8 s | 6.12 |",
     ]
     assert set(json.loads(kept.read_text())) == {"lan", "bond"}
 
