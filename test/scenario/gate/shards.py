@@ -126,6 +126,7 @@ _NOVAS_PASSWORD = _in(
     "a_password_that_a_cell_stores_is_not_closed",
 )
 _SHARED_MASTER = ("test/orchestration/test_shared_master.py", "test/orchestration/test_edited_pillar.py")
+_FIREWALLD = _in("ports", "a_stock_firewalld_is_refused_and_its_remedy_outlasts_a_reload")
 _MYSQL_8 = ("micromamba --version",)
 _NEWEST = released.COMMITS[-1]
 _HALF = len(faults_unfit.SCENARIOS) // 2
@@ -165,6 +166,8 @@ SHARDS = (
     Shard("from-nothing", (*_FROM_OFF_SITE, *_in("package"))),
     Shard("stock-salt", _in("stock_salt")),
     Shard("kitchen", _in("kitchen"), needs=("bundle check",)),
+    Shard("ports", _in("ports"), _FIREWALLD),
+    Shard("firewalld", _FIREWALLD),
     Shard("clusters", _in("clusters")),
     Shard("adopt", _in("adopt")),
     Shard(
