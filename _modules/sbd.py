@@ -43,6 +43,18 @@ def lun() -> str:
     return sbd.configured_wwid()
 
 
+def watchdog_modules() -> dict[str, list[str]]:
+    """Internal. Return the kernel modules that make the pillar's watchdog, as ``{"/dev/watchdog": ["iTCO_wdt"]}``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt 'db*' sbd.watchdog_modules
+    """
+    return sbd.watchdog_modules(host(globals()))
+
+
 @arguments.checked
 def create(document: Document, timeout: int = 0) -> None:
     """Internal. Write SBD's header to its LUN. Refused unless the LUN is blank.

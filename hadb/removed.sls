@@ -61,7 +61,7 @@ hadb leaves the site its policy-rc.d:
     "/usr/sbin/fence_hadb_sbd", "/etc/systemd/system/user.slice.d/hadb.conf", "/usr/lib/hadb", "/usr/lib/ocf/resource.d/hadb",
     "/etc/corosync/corosync.conf", "/etc/corosync/authkey", "/var/lib/corosync/ringid_1", "/var/lib/corosync/ringid_2", "/run/corosync-ringid", "/etc/corosync/qdevice/net/nssdb",
     "/etc/network/interfaces.d/hadb-heartbeat", "/etc/netplan/90-hadb-heartbeat.yaml", "/etc/systemd/system/sbd.service.d/hadb.conf", "/etc/udev/rules.d/90-hadb-softdog.rules",
-    "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
+    "/etc/systemd/system/sbd.service.d/hadb-watchdog.conf", "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",
     "/etc/systemd/system/corosync-qdevice.service.d/hadb.conf",

@@ -24,5 +24,24 @@ hadb softdog has a name of its own:
     - user: root
     - group: root
     - mode: '0644'
+
+hadb sbd loads no other watchdog:
+  file.absent:
+    - name: /etc/systemd/system/sbd.service.d/hadb-watchdog.conf
 {% endif %}
+{# While the watchdog is away its driver is not known, and what was recorded stays. #}
+{% for device, modules in salt["sbd.watchdog_modules"]().items() %}
+
+hadb sbd loads the driver of its watchdog:
+  file.managed:
+    - name: /etc/systemd/system/sbd.service.d/hadb-watchdog.conf
+    - source: salt://hadb/files/sbd-watchdog.conf
+    - template: jinja
+    - context: {{ {"device": device, "modules": modules} | json }}
+    - user: root
+    - group: root
+    - mode: '0644'
+    - require:
+      - file: hadb sbd starts only with a device
+{% endfor %}
 {% endcall %}

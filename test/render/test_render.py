@@ -213,6 +213,16 @@ def test_clean_is_removed_with_its_guards(minion, mount_point):
     assert clean and [one["__id__"] for one in clean] == [one["__id__"] for one in removed]
 
 
+@pytest.mark.parametrize("modules", [["iTCO_wdt"], []], ids=["there", "away"])
+def test_sbd_loads_the_driver_that_its_watchdog_last_had(minion, monkeypatch, modules):
+    monkeypatch.setattr("hadb_core.effects.watchdog.modules", lambda _device: modules)
+    pillar = load("test/lab/pillar.sls")
+    pillar["hadb"].setdefault("fencing", {})["sbd"] = {"wwid": "36001405" + "3" * 25}
+    states = minion(pillar).cmd("state.show_low_sls", "hadb.package.sbd")
+    drop_ins = [one.get("context") for one in states if one["name"].endswith("hadb-watchdog.conf")]
+    assert drop_ins == ([{"device": "/dev/watchdog", "modules": modules}] if modules else [])
+
+
 def test_hadb_stays_where_the_volume_is_mounted_without_a_cluster(minion):
     pillar = load("test/lab/pillar.sls")
     pillar["hadb"]["storage"]["filesystem"] = {"mount_point": "/proc"}

@@ -1,4 +1,4 @@
-"""Checks of what the host brings along: its multipath settings, its LVM, and its unattended upgrades."""
+"""Checks of what the host brings along: its multipath settings, its LVM, its unattended upgrades, its kdump."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from hadb_core.errors import Refused
 from hadb_core.findings import Finding, finding, first_few
 from hadb_core.process import RunAll, run
 from hadb_core.storage import lvm_site, multipath_carried, multipath_config, multipath_site
+
+CRASH_KERNEL = "/sys/kernel/kexec_crash_loaded"
 
 
 def multipath(node: Node) -> Iterator[Finding]:
@@ -43,6 +45,16 @@ def updates(node: Node) -> Iterator[Finding]:
             "updates-waiting",
             f"unattended upgrades leave out the updates of {first_few(waiting)}",
             "`salt-run hadb.maintain upgrade=True` installs them, one node at a time",
+        )
+
+
+def crash_kernel(node: Node) -> Iterator[Finding]:
+    """Nobody counts on a dump that fencing would cut off."""
+    if files.stripped(CRASH_KERNEL) == "1":
+        yield finding(
+            "kdump-cut-off",
+            f"{node.name} has a crash kernel loaded, but after a panic it is fenced before that can save a dump",
+            "record panics with pstore, netconsole or a serial console: docs/runbook.md#kdump-cut-off",
         )
 
 

@@ -187,6 +187,7 @@ CHECKS = (
     Check("multipath-overruled", WARNING, BOTH, By.VERIFY, host.multipath),
     Check("lvm-old", WARNING, BOTH, By.VERIFY, host.lvm),
     Check("updates-waiting", WARNING, BOTH, By.VERIFY, host.updates),
+    Check("kdump-cut-off", WARNING, BOTH, By.VERIFY, host.crash_kernel),
     Check("one-fencing-level", WARNING, BOTH, By.VERIFY),
     Check("bmc-address", WARNING, BOTH, By.VERIFY),
     # These log in with the pillar's passwords, which only Salt has. A BMC that fails is a fence-device in the status.

@@ -18,6 +18,11 @@ _LIBC = ctypes.CDLL(None, use_errno=True)
 _AT_FDCWD, _AT_STATX_DONT_SYNC, _STATX_TYPE_AND_INO = -100, 0x4000, 0x101
 # Of struct statx: mode, inode, major and minor of a device node, major and minor of the filesystem.
 _STATX = struct.Struct("=28xH2xQ88x4I112x")
+# The C library has no function for kcmp(2), and its number depends on the machine.
+_SYS_KCMP = {"x86_64": 312, "aarch64": 272, "riscv64": 272, "ppc64le": 354, "s390x": 343}.get(
+    os.uname().machine
+)
+_KCMP_FILES = 2
 
 
 class Reference(NamedTuple):
@@ -36,13 +41,13 @@ def pids() -> list[int]:
 
 def references(pid: int) -> Iterator[Reference]:
     """Yield the mount namespaces, directories, program and open files of all threads of a process."""
-    seen = set()
+    # One thread for each table of descriptors. Most threads share one, and a server has thousands of both.
+    listed: list[str] = []
     for thread in _threads(pid):
         names = ["ns/mnt", "cwd", "root", "exe"]
-        # Most threads share one table of descriptors.
-        if (descriptors := tuple(_listed(f"{thread}/fd"))) not in seen:
-            seen.add(descriptors)
-            names += [f"fd/{number}" for number in descriptors]
+        if not any(_share_descriptors(thread, other) for other in listed):
+            listed.append(thread)
+            names += [f"fd/{number}" for number in _listed(f"{thread}/fd")]
         yield from filter(None, (_reference(f"{thread}/{name}") for name in names))
 
 
@@ -58,6 +63,16 @@ def sockets_below(directories: Collection[str]) -> set[int]:
     prefixes = tuple(f"{directory}/" for directory in directories)
     rows = (line.split(maxsplit=7) for line in _lines("/proc/net/unix"))
     return {int(row[6]) for row in rows if row[7:] and row[7].startswith(prefixes) and row[6].isdigit()}
+
+
+def _share_descriptors(thread: str, other: str) -> bool:
+    """Return whether two threads have one table of descriptors. Without kcmp(2), equal numbers have to do."""
+    if _SYS_KCMP:
+        ids = (int(one.rpartition("/")[2]) for one in (thread, other))
+        order: int = _LIBC.syscall(*map(ctypes.c_long, (_SYS_KCMP, *ids, _KCMP_FILES, 0, 0)))
+        if order >= 0 or ctypes.get_errno() == errno.ESRCH:
+            return order == 0
+    return _listed(f"{thread}/fd") == _listed(f"{other}/fd")
 
 
 def _reference(link: str) -> Reference | None:

@@ -45,6 +45,22 @@ def described(run_all: RunAll, device: str, *, find_holder: bool = True) -> Watc
     return cast(Watchdog, {**_PLAIN, **known, "holder": holder})
 
 
+def modules(device: str) -> list[str]:
+    """Return the kernel modules that make a watchdog; none where it is not there, or its driver is built in."""
+    name = (ROOT / device.lstrip("/")).resolve().name
+    if not (ROOT / "dev" / name).exists():
+        return []
+    sysfs = ROOT / "sys/class/watchdog" / ("watchdog0" if name == "watchdog" else name)
+    if (sysfs / "device/driver").exists():
+        module = sysfs / "device/driver/module"
+        return [module.resolve().name] if module.exists() else []
+    # These have no device that leads to them: softdog, ipmi_watchdog, and the drivers of Super I/O chips.
+    is_software = "Software" in files.stripped(sysfs / "identity")
+    patterns = ("softdog",) if is_software else ("*wdt",) if sysfs.exists() else ("ipmi_watchdog", "*wdt")
+    loaded = (found for one in patterns for found in (ROOT / "sys/module").glob(f"{one}/initstate"))
+    return sorted(found.parent.name for found in loaded)
+
+
 def _of_sysfs(run_all: RunAll, sysfs: Path) -> dict[str, Any]:
     identity, driver = files.stripped(sysfs / "identity"), (sysfs / "device/driver").resolve().name
     known: dict[str, Any] = {

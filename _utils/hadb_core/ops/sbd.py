@@ -58,6 +58,15 @@ def configured_wwid() -> str:
     return sbd.configured_wwid(files.read(sbd.CONFIG) or "")
 
 
+def watchdog_modules(host: Host) -> dict[str, list[str]]:
+    """Return the pillar's watchdog with the kernel modules that make it; nothing where none is known."""
+    wanted = sbd.wanted(host.document())
+    if not wanted or wanted.watchdog == sbd.SOFTDOG_DEVICE:
+        return {}
+    modules = watchdog.modules(wanted.watchdog)
+    return {wanted.watchdog: modules} if modules else {}
+
+
 def relied_on(host: Host) -> bool:
     """Return whether the CIB fences by SBD; without a running Pacemaker its saved CIB is asked."""
     if not _CIBADMIN.exists():

@@ -37,7 +37,7 @@ BY_OTHER_TESTS = (
     "pacemaker.adoption_begun", "pacemaker.adopted", "hadb.adoption", "hadb.adoptable",
     "dbtls.status", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
-    "sbd.status", "sbd.lun", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
+    "sbd.status", "sbd.lun", "sbd.watchdog_modules", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
     "ipmitool.accept_key", "ipmitool.keys_shared", "ipmitool.known_keys", "ipmitool.recognised",
     "hadb.mod_beacon",
 )  # fmt: skip

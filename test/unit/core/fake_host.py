@@ -33,6 +33,7 @@ from hadb_core.checks import (
     storage,
     table,
 )
+from hadb_core.checks import host as host_checks
 from hadb_core.database import db_apparmor, db_config, db_server
 from hadb_core.effects import block, cluster, daemon, db_client, netlink, option_trial, places, watchdog
 from hadb_core.monitor import node, peer, release, schedule, service
@@ -282,6 +283,7 @@ class Host:
             network: {"NICS": "net", "IPV6": "ipv6"},
             holders: {"SWAPS": "swaps", "EXPORTS": "exports", "TARGETS": "targets"},
             pacemaker: {"AGENTS": "agents"},
+            host_checks: {"CRASH_KERNEL": "kexec_crash_loaded"},
             sbd: {"PID_FILE": "sbd.pid"},
             watchdog: {"ROOT": "."},
             server: {"SOCKETS": "sockets"},

@@ -468,6 +468,7 @@ HARMS = (
     Harm("updates-waiting", "the updates of pacemaker", having("unattended-upgrade", **{
         "apt-config": "\npacemaker\n",
         "dist-upgrade": "Inst bash [5.2] (5.3 Debian)\nInst pacemaker [3.0.0] (3.0.1 Debian)"})),
+    Harm("kdump-cut-off", "has a crash kernel loaded", lambda host: host.write("kexec_crash_loaded", "1\n")),
     Harm("time-zone", "NOW() would jump by 60 minutes", another_zone),
     Harm("quorum-device", "10.20.0.30 does not vote for db1", lose_vote),
     Harm("sbd-stopped", "sbd does not run", lambda host: host.document["fencing"].update(sbd={"wwid": "3600"})),

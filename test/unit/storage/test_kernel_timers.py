@@ -60,6 +60,27 @@ def test_a_watchdog_is_known_by_its_driver(root, folder, values, expected):
 
 
 @pytest.mark.parametrize(
+    ("values", "links", "expected"),
+    [
+        ({"identity": "iTCO_wdt"}, {"device/driver/module": "sys/module/iTCO_wdt"}, ["iTCO_wdt"]),
+        ({"identity": "built in", "device/driver/bind": ""}, {}, []),
+        ({"identity": "Software Watchdog"}, {}, ["softdog"]),
+        ({"identity": "NCT6776 Watchdog"}, {}, ["iTCO_wdt", "w83627hf_wdt"]),
+        ({}, {}, ["iTCO_wdt", "ipmi_watchdog", "w83627hf_wdt"]),
+    ],
+)
+def test_the_modules_that_make_a_watchdog_are_found(root, values, links, expected):
+    loaded = ("iTCO_wdt", "softdog", "w83627hf_wdt", "ipmi_watchdog", "ext4")
+    lay_out(root / "sys/module", {f"{name}/initstate": "live" for name in loaded})
+    lay_out(root / FIRST, values)
+    for name, target in links.items():
+        (root / FIRST / name).parent.mkdir(parents=True)
+        (root / FIRST / name).symlink_to(root / target)
+    assert watchdog.modules("/dev/watchdog") == expected
+    assert watchdog.modules("/dev/watchdog1") == []
+
+
+@pytest.mark.parametrize(
     ("options", "resets"), [("", True), ("soft_noboot=1", False), ("soft_noboot=0", True)]
 )
 def test_softdog_is_judged_before_it_is_loaded(root, options, resets):
