@@ -117,23 +117,37 @@ def kill(kernel: Kernel) -> bool:
     found = leader is not None and bool(members(leader, kernel.namespace))
     if found and kernel.unplug:
         os.waitpid(os.posix_spawnp(kernel.unplug[0], kernel.unplug, os.environ), 0)
+    if found and leader is not None:
+        # It is not to see its programs die.
+        _send([leader], signal.SIGSTOP)
     deadline = time.monotonic() + _DEATH_SECONDS
     while leader is not None and (victims := members(leader, kernel.namespace)):
         if time.monotonic() > deadline:
             raise DeathError(f"{kernel.name}: processes {victims} survive SIGKILL")
-        _send(victims, signal.SIGKILL)
+        # The kernel last: a program that has lost its tracer would go on, with this machine's own system calls.
+        _send(sorted(victims, key=lambda victim: victim == leader), signal.SIGKILL)
         time.sleep(_POLL_SECONDS)
     return found
 
 
 def freeze(kernel: Kernel) -> bool:
-    """Stop every process of a kernel; False when it does not run."""
-    return _signal(kernel, signal.SIGSTOP)
+    """Stop a kernel and all that runs in it; False when it does not run."""
+    pid = pid_of(kernel)
+    if pid is None:
+        return False
+    # First, and last in a thaw: a kernel that runs starts programs meanwhile.
+    _send([pid], signal.SIGSTOP)
+    _send(_untraced(kernel, pid), signal.SIGSTOP)
+    return True
 
 
 def thaw(kernel: Kernel) -> bool:
     """Let a frozen kernel go on; False when it does not run."""
-    return _signal(kernel, signal.SIGCONT)
+    pid = pid_of(kernel)
+    if pid is None:
+        return False
+    _send([*_untraced(kernel, pid), pid], signal.SIGCONT)
+    return True
 
 
 def end_firmware(kernel: Kernel) -> None:
@@ -225,12 +239,20 @@ def _words(pid: int) -> list[bytes]:
         return []
 
 
-def _signal(kernel: Kernel, number: signal.Signals) -> bool:
-    pid = pid_of(kernel)
-    if pid is None:
+def _untraced(kernel: Kernel, pid: int) -> list[int]:
+    """Return a kernel's other processes, but for the programs that it runs by ptrace.
+
+    It would see a signal to one of those, and kill the program. They wait for it at their next system call anyway.
+    """
+    return [member for member in members(pid, kernel.namespace) if member != pid and not _is_traced(member, pid)]
+
+
+def _is_traced(pid: int, by: int) -> bool:
+    try:
+        with open(f"/proc/{pid}/status", "rb") as file:
+            return b"\nTracerPid:\t%d\n" % by in file.read()
+    except OSError:
         return False
-    _send(members(pid, kernel.namespace), number)
-    return True
 
 
 def _send(pids: list[int], number: signal.Signals) -> None:

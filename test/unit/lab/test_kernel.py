@@ -2,6 +2,8 @@ from __future__ import annotations
 
 import json
 import os
+import signal
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -76,6 +78,34 @@ def test_frozen_kernel_can_be_thawed_and_killed(node: Kernel):
     assert kernel.kill(node)
     assert kernel.power(node) == "off"
     reap(pid)
+
+
+# Runs a program by ptrace, and writes down each signal that this gets.
+_TRACER = """
+import ctypes, os, signal, time
+ptrace, TRACEME, CONT = ctypes.CDLL(None).ptrace, 0, 7
+if not (child := os.fork()):
+    ptrace(TRACEME, 0, 0, 0)
+    os.kill(os.getpid(), signal.SIGUSR1)
+    time.sleep(600)
+while os.WIFSTOPPED(status := os.waitpid(child, 0)[1]):
+    ptrace(CONT, child, 0, 0)
+    print(signal.Signals(os.WSTOPSIG(status)).name, flush=True)
+"""
+
+
+def test_programs_that_a_kernel_traces_get_no_signal_from_a_freeze(node: Kernel):
+    Path(node.argv[0]).write_text(f"#!{sys.executable}{_TRACER}")
+    pid, console = begun(node), Path(node.console)
+    until(lambda: "SIGUSR1" in console.read_text(), PATIENCE, "the program does not start", 0.01)
+    assert kernel.freeze(node)
+    until(lambda: kernel.power(node) == "frozen", PATIENCE, "the kernel does not freeze", 0.01)
+    assert kernel.thaw(node)
+    (program,) = set(kernel.members(pid)) - {pid}
+    # Signals that wait together arrive in the order of their numbers, so this one is the last.
+    os.kill(program, signal.SIGWINCH)
+    until(lambda: "SIGWINCH" in console.read_text(), PATIENCE, "the kernel does not go on", 0.01)
+    assert console.read_text().split() == ["SIGUSR1", "SIGWINCH"]
 
 
 def test_dead_kernel_is_off_and_needs_no_killing(node: Kernel):
