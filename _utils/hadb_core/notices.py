@@ -14,7 +14,7 @@ OFFSITE = "hadb-offsite"
 FILES = "hadb-files"
 # A private attribute: why clients are not served. Both nodes' journals note each change of it, for hadb.history.
 OUTAGE = "hadb-outage"
-# A private attribute of the passive node: what the active one has said of its LUNs, past its own Pacemaker.
+# A private attribute of each node: what its peer has said of its LUNs and its system disk, past its own Pacemaker.
 PEER_STALL = "hadb-peer-stall"
 WELL, FIT = "ok", "fit"
 # The attributes that a rule in the CIB reads, and their values.

@@ -136,14 +136,38 @@ def test_an_ext4_that_finds_itself_damaged_is_written_no_more(mounted: Mounted) 
     assert mounted.does("stop") == SUCCESS
 
 
-@pytest.mark.parametrize("flag", ["emergency_ro", "shutdown"])
-def test_a_filesystem_that_the_kernel_shut_down_fails(mounted: Mounted, flag: str) -> None:
-    """As Linux 6.15 and later show it: still rw."""
-    (mounted.directory / "mounts").write_text(
-        f"{mounted.device} {mounted.mount_point} ext4 rw,{flag},relatime 0 0\n"
-    )
+@pytest.mark.parametrize("depth", [0, 20])
+def test_a_failed_filesystem_that_is_listed_as_rw_fails(mounted: Mounted, depth: int) -> None:
+    """As Linux 6.1 and 6.12 show it."""
+    assert mounted.does("start") == mounted.does("monitor", depth=depth) == SUCCESS
+    Path("/sys/fs/ext4", Path(mounted.device).name, "trigger_fs_error").write_text("damaged")
+    (mounted.directory / "mounts").write_text(f"{mounted.device} {mounted.mount_point} ext4 rw,relatime 0 0\n")
     mounted.environment["HADB_MOUNTS"] = str(mounted.directory / "mounts")
-    assert mounted.does("monitor") == GENERIC
+    assert mounted.does("monitor", depth=depth) == mounted.does("start") == GENERIC
+    assert (mounted.directory / "state/volume-failed").exists()
+    assert mounted.does("stop") == SUCCESS
+    assert not (mounted.directory / "state/volume-failed").exists()
+
+
+def test_at_depth_0_a_pause_is_no_failure_and_holds_one_write(mounted: Mounted) -> None:
+    assert mounted.does("start") == SUCCESS
+    mounted.run(["fsfreeze", "--freeze", str(mounted.mount_point)])
+    try:
+        assert [mounted.does("monitor") for _ in range(3)] == [SUCCESS] * 3
+        assert mounted.run(["sh", "-c", "cat /proc/[0-9]*/comm"]).stdout.split().count("dd") == 1
+    finally:
+        mounted.run(["fsfreeze", "--unfreeze", str(mounted.mount_point)])
+    assert mounted.does("monitor") == mounted.does("stop") == SUCCESS
+
+
+def test_a_write_protected_device_is_mounted_only_where_that_is_meant(mounted: Mounted) -> None:
+    subprocess.run(["blockdev", "--setro", mounted.device], check=True)
+    try:
+        assert (mounted.does("start"), mounted.does("monitor")) == (GENERIC, NOT_RUNNING)
+        mounted.parameters["options"] = "ro"
+        assert mounted.does("start") == mounted.does("stop") == SUCCESS
+    finally:
+        subprocess.run(["blockdev", "--setrw", mounted.device], check=True)
 
 
 def test_a_stop_without_a_device_touches_no_other_filesystem(mounted: Mounted) -> None:
@@ -167,6 +191,7 @@ def test_on_its_own_directory_a_device_that_the_kernel_lost_is_the_volume(mounte
     )
     mounted.environment["HADB_MOUNTS"] = str(mounted.directory / "mounts")
     mounted.parameters["device"] = "/dev/db-vg/db-vol"
+    mounted.mount_point.mkdir(exist_ok=True)
     assert mounted.does("monitor") == SUCCESS
 
 
@@ -174,7 +199,7 @@ def test_a_full_filesystem_is_no_failure(mounted: Mounted) -> None:
     assert mounted.does("start") == SUCCESS
     full = mounted.run(["dd", "if=/dev/zero", f"of={mounted.mount_point}/filler", "bs=4096"])
     assert "No space left" in full.stderr
-    assert mounted.does("monitor", depth=20) == SUCCESS
+    assert mounted.does("monitor") == mounted.does("monitor", depth=20) == SUCCESS
 
 
 def test_a_write_that_fails_or_never_ends_is_seen(mounted: Mounted) -> None:

@@ -139,11 +139,11 @@ def test_an_end_that_is_being_reported_is_no_second_failure(db: Database) -> Non
 def test_a_node_whose_own_disk_takes_no_writes_runs_the_server(db: Database) -> None:
     failed = 'for place in /tmp /var/log/mysql; do mount --bind $place $place && mount -o remount,ro,bind $place || exit 99; done; exec "$0" "$@"'
     start = db.inside(["sh", "-c", failed, db.agent, "start"], environment("server", db.parameters))
-    assert (start.returncode, db.node.sql("SELECT @@tmpdir")) == (SUCCESS, "/dbmnt/mysql"), start.stderr
+    assert (start.returncode, db.node.sql("SELECT @@tmpdir")) == (SUCCESS, "/dbmnt/mysql/mysql/.hadb-tmp"), start.stderr
     assert "ready for connections" in (db.node.work / "dbmnt/mysql/error.log").read_text()
     assert db.does("stop") == SUCCESS
     db.started()
-    assert db.node.sql("SELECT @@tmpdir") == "/tmp"
+    assert db.node.sql("SELECT @@log_error") == "/var/log/mysql/error.log"
 
 
 @pytest.mark.parametrize("db", sorted(SERVERS), indirect=True)
@@ -251,29 +251,6 @@ def test_a_server_that_recovers_longer_than_its_start_may_take_is_waited_for(db:
     assert db.does("stop") == SUCCESS
 
 
-@pytest.mark.parametrize("flags", ["ro", "rw,emergency_ro", "rw,shutdown"])
-def test_a_server_that_lost_its_filesystem_is_waited_for_no_longer(db: Database, flags: str) -> None:
-    """Its start ends when it hangs in the middle of it, and its stop kills it: a fencing waits for both."""
-    mounts = db.run / "mounts"
-    entries = f"/dev/a / ext4 {flags} 0 0\n{{}}/dev/d /dbmnt/mysq ext4 {flags} 0 0\n"
-    mounts.write_text(entries.format(""))
-    db.environment["HADB_MOUNTS"] = "/run/mounts"
-    # The debugger's way to hang: in the first wait of a start.
-    (db.run / "bin/sleep").write_text(
-        "#!/bin/sh\npid=$(cat /run/hadb/agents/db-server.pid) && [ $(cat /proc/$pid/comm) = mysqld ] && kill -STOP $pid\n"
-        "exec /bin/sleep $1\n"
-    )
-    (db.run / "bin/sleep").chmod(0o755)
-    assert "not ready in time" in db.act("start", timeout=8000).stderr
-    mounts.write_text(entries.format(f"/dev/b /dbmnt ext4 rw 0 0\n/dev/c /dbmnt ext4 {flags},noatime 0 0\n"))
-    # By the filesystem, not by the patience of their time: that would be days.
-    assert "was lost while the server started" in db.act("start", timeout=120_000_000).stderr
-    pid = int((db.run / "hadb/agents/db-server.pid").read_text())
-    kill(pid, signal.SIGCONT)
-    assert db.does("stop", timeout=120_000_000) == SUCCESS
-    assert not alive(pid)
-
-
 @pytest.mark.parametrize("db", sorted(SERVERS), indirect=True)
 def test_a_server_without_a_free_connection_is_alive(db: Database) -> None:
     db.started()
@@ -373,13 +350,6 @@ def test_a_server_that_waits_for_its_disk_has_the_monitors_whole_time(db: Databa
     assert "it waits for its disk" in db.act("monitor", depth=10, timeout=14_000).stderr
     writer.write_text(f"#!/bin/sh\necho >>/run/writes\n[ $(wc -l </run/writes) -lt 3 ] || kill -CONT {pid}\nexec /bin/sleep 60\n")
     assert db.does("monitor", depth=10, timeout=120_000) == SUCCESS
-
-
-def test_temporary_files_are_not_in_memory(db: Database) -> None:
-    (db.run / "mounts").write_text("/dev/a / ext4 rw 0 0\ntmpfs /tmp tmpfs rw 0 0\n")
-    db.environment["HADB_MOUNTS"] = "/run/mounts"
-    db.started()
-    assert db.node.sql("SELECT @@tmpdir") == "/var/tmp"
 
 
 def test_links_and_fifos_of_the_servers_account_touch_nothing_outside_and_hold_nothing_up(db: Database) -> None:

@@ -160,9 +160,10 @@ def test_waiting_ends_while_a_server_takes_too_long(site: Site) -> None:
     assert is_greeted(site.connect())
 
 
-def test_nobody_waits_on_a_node_that_is_about_to_be_fenced(site: Site) -> None:
+@pytest.mark.parametrize("why", ["storage-given-up", "volume-failed"])
+def test_nobody_waits_on_a_node_that_is_about_to_be_fenced(site: Site, why: str) -> None:
     server = site.serve()
-    (site.db.run / "hadb/agents/storage-given-up").touch()
+    (site.db.run / "hadb/agents" / why).touch()
     kill(server, signal.SIGKILL)
     wait_until(lambda: not alive(site.holder), 20)
     with pytest.raises(ConnectionRefusedError):

@@ -91,12 +91,13 @@ def paths(living: Mapping[str, Any], mount_point: str) -> Iterator[Item]:
         yield refused(f"server {one.option}", one.path, way_on)
 
 
-def temporary_files(variables: Mapping[str, str], config: str, tmp: mounts.Mount | None) -> Iterator[Item]:
-    """Yield that hadb's agent takes them out of a /tmp that is in memory."""
-    if "tmpdir" not in db_config.of_server(config) and tmp and tmp.type == "tmpfs":
+def temporary_files(variables: Mapping[str, str], config: str) -> Iterator[Item]:
+    """Yield that hadb's agent takes them to the volume."""
+    written = db_config.of_server(config)
+    if "tmpdir" not in written:
         for name in ("tmpdir", "slave_load_tmpdir", "replica_load_tmpdir"):
-            if variables.get(name) == "/tmp":
-                yield changed(f"server {name}", "/tmp", "/var/tmp", _NEXT_START)
+            if variables.get(name) == "/tmp" and name not in written:
+                yield changed(f"server {name}", "/tmp", f"{written['datadir']}/mysql/.hadb-tmp", _NEXT_START)
 
 
 def mount(

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from hadb_core import files, notices, resources, timeouts
-from hadb_core.checks import bond, host, run, table
+from hadb_core.checks import bond, host, run, system_disk, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
@@ -54,7 +54,9 @@ def findings(
     here = node(run_all, document, pillar)
     is_active = here.has_volume()
     functions = run.by_function(row for row in table.CHECKS if row.concerns(is_active))
-    if not is_active:
+    if is_active:
+        functions[_hung_disk] = [row for row in _OF_PROBES if row.code == system_disk.HUNG]
+    else:
         functions[_probed] = _OF_PROBES
     found: list[Finding] = []
     for function, rows in functions.items():
@@ -110,3 +112,8 @@ def _probed(here: Node) -> list[Finding]:
     names = (notices.FITNESS, notices.SERVICE) if service_settings.read() else ()
     said = [one for name in names for one in notices.read(attributes.asked(here.run_all, name))]
     return [one for one in said if any(row.code == one.code for row in _OF_PROBES)]
+
+
+def _hung_disk(here: Node) -> list[Finding]:
+    """Return the one of those that counts on the active node too."""
+    return [one for one in _probed(here) if one.code == system_disk.HUNG]

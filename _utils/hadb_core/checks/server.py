@@ -75,9 +75,9 @@ def local_directories(node: Node) -> Iterator[Finding]:
     settings, user = _settings(node), node.database["user"]
     if user["name"] not in accounts.identities(user)["users"]:
         return
-    # Without a tmpdir the agent gives the server /var/tmp where /tmp is in memory.
-    is_in_memory = (temporary := places.mounted("/tmp")) and temporary.type == "tmpfs"
-    settings.setdefault("tmpdir", "/var/tmp" if is_in_memory and node.agents == "hadb" else "/tmp")
+    # hadb's agent has the temporary files on the volume.
+    if node.agents != "hadb":
+        settings.setdefault("tmpdir", "/tmp")
     uses = db_directories.local(settings, node.mount_point)
     written = {one.directory for one in uses if one.option in ("socket", "pid_file", "tmpdir")}
     for path in access.closed(written, user):

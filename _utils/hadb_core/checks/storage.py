@@ -11,7 +11,7 @@ from hadb_core import files, resources, timeouts
 from hadb_core.checks.node import Node
 from hadb_core.effects import block, places, reserve_file, transport, write_protection
 from hadb_core.errors import CommandFailed, Refused
-from hadb_core.findings import Finding, finding
+from hadb_core.findings import Finding
 from hadb_core.process import ANY_ANSWER, run
 from hadb_core.storage import lvm_report, lvm_site, read_only, storage_ready
 
@@ -89,13 +89,6 @@ def room_for_writes(node: Node) -> Iterator[Finding]:
         reserve = reserve_file.path_of(Path(node.database["datadir"]))
         free = files.room(node.mount_point)
         yield from storage_ready.exhausted(node.mount_point, free, str(reserve) if reserve.exists() else "")
-
-
-def root_filesystem(node: Node) -> Iterator[Finding]:
-    """The node's own disk takes writes."""
-    if (root := places.mounted("/")) and "ro" in root.options:
-        remedy = "`journalctl -k` there names the error of its disk"
-        yield finding("root-read-only", "the root filesystem is read-only", remedy)
 
 
 def readiness(node: Node) -> StorageReadiness:

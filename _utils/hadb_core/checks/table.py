@@ -21,6 +21,7 @@ from hadb_core.checks import (
     sbd,
     server,
     storage,
+    system_disk,
 )
 from hadb_core.checks.node import Node
 from hadb_core.findings import DOWN, ERROR, WARNING, Finding, ReturnedFinding
@@ -104,7 +105,8 @@ CHECKS = (
     Check("server-unstartable", ERROR, PASSIVE, 30, server.local_directories),
     Check("port-taken", ERROR, PASSIVE, 5, server.port),
     Check("port-closed", ERROR, PASSIVE, By.PROBES),
-    Check("root-read-only", ERROR, BOTH, 5, storage.root_filesystem),
+    Check("root-read-only", ERROR, BOTH, By.PROBES, system_disk.takes_writes),
+    Check("system-disk-hung", ERROR, BOTH, By.PROBES),
     Check("disk-full", ERROR, BOTH, 5, storage.space),
     Check("server-older", ERROR, PASSIVE, 5, server.release),
     Check("apparmor", ERROR, BOTH, 5, server.apparmor),
@@ -149,7 +151,7 @@ CHECKS = (
     Check("corosync-restart-due", WARNING, BOTH, 30, heartbeat.configuration),
     Check("token-below-bond", WARNING, BOTH, 30, heartbeat.configuration),
     Check("cib-unsaved", WARNING, BOTH, 600, pacemaker.saved_cib),
-    Check("disk-filling", WARNING, BOTH, 30, storage.space),
+    Check("disk-filling", WARNING, BOTH, 5, storage.space),
     Check("hidden-files", WARNING, PASSIVE, 30, storage.mount_point),
     Check("certificate-expiring", WARNING, BOTH, 10, server.certificate),
     Check("directory-taken", WARNING, BOTH, 600, server.directories),
@@ -210,7 +212,7 @@ DECISIVE = frozenset(
             "mount-point",
         ),
         *("agent-missing", "server-unstartable", "port-taken", "root-read-only", "disk-full", "server-older"),
-        *("apparmor", "key-differs"),
+        *("apparmor", "key-differs", "system-disk-hung"),
     }
 )
 """What degrades a passive node's ``hadb-health``, and keeps the active one from giving up its LUNs."""

@@ -193,6 +193,11 @@ def remarks(settings: Mapping[str, str], mount_point: str) -> Iterator[str]:
                 f"{db_settings.WHERE}:{one.option}: hadb does not know what the server keeps in {one.path}; "
                 f"if a recovery needs it, write a path below {mount_point}"
             )
+        elif one.option.endswith("tmpdir") and not one.is_in(mount_point):
+            yield (
+                f"{db_settings.WHERE}:{one.option}: {one.path} is on a node's own disk, so queries fail or hang when "
+                f"that is full or hangs; remove this line, or write a path below {mount_point}"
+            )
 
 
 def _plain(path: str) -> str:

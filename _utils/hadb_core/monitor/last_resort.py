@@ -2,12 +2,15 @@
 
 Pacemaker stands still there at its next line of log, so the node can neither hear its peer through it nor get itself
 fenced. It asks its peer by the relay, which judges the same conditions as ``release``, and then resets itself.
+
+So does a node whose LUNs work, if its system disk hangs and its server has stopped serving clients.
 """
 
 from __future__ import annotations
 
 import contextlib
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from hadb_core import notices
@@ -25,10 +28,23 @@ PACEMAKERS_TURN = 15  # s in which a node that has given up its LUNs is fenced, 
 
 
 class LastResort:
-    """Both sides: the clock's thread calls :meth:`look`, and :meth:`run` answers the peer."""
+    """Both sides: the clock's thread calls :meth:`look`, and :meth:`run` answers the peer.
 
-    def __init__(self, node: Node, disks: Disks, relay: Relay) -> None:
+    is_held_up, peer_is_held_up
+        Whether the system disk hangs, and clients are not served although the volume works; here, and on the peer.
+    """
+
+    def __init__(
+        self,
+        node: Node,
+        disks: Disks,
+        relay: Relay,
+        is_held_up: Callable[[], bool] = bool,
+        peer_is_held_up: Callable[[], bool] = bool,
+    ) -> None:
         self._node, self._disks, self._relay = node, disks, relay
+        self._is_held_up, self._peer_is_held_up = is_held_up, peer_is_held_up
+        self._served_at = node.now
         self._lacked_luns_at = node.now
         self._hopeless_since: float | None = None
         self._asking_since: float | None = None
@@ -38,7 +54,10 @@ class LastResort:
         node, consent = self._node, self._relay.heard(CONSENT)
         if self._disks.stalled >= TOLD or not node.in_cluster:
             self._lacked_luns_at = node.now
-        if not self._is_hopeless():
+        if not self._is_held_up():
+            self._served_at = node.now
+        held_up = node.now - self._served_at
+        if not (self._is_hopeless() or 0 < node.failover_after <= held_up):
             self._hopeless_since = self._asking_since = None
         elif self._hopeless_since is None:
             self._hopeless_since = node.now
@@ -46,10 +65,11 @@ class LastResort:
             self._asking_since = self._asking_since or time.monotonic()
             # A consent names the request that it answers, so that one from an earlier stall counts for nothing.
             if consent is not None and self._asking_since <= consent[0] <= time.monotonic():
+                lost = "its system disk, which holds up its server" if held_up else "its LUNs"
                 _reset(
-                    f"only this node has lost its LUNs, and it was not fenced: leaving the database to {node.other}"
+                    f"only this node has lost {lost}, and it was not fenced: leaving the database to {node.other}"
                 )
-            self._relay.tell(REQUEST, time.monotonic(), self._disks.stalled)
+            self._relay.tell(REQUEST, time.monotonic(), held_up or self._disks.stalled)
 
     def run(self) -> None:
         """Answer the peer's requests, for ever."""
@@ -65,12 +85,18 @@ class LastResort:
             if release.obstacle_in_cluster(node.other, node.name) or not fencing.can_fence(node):
                 return
             # The peer's own journal will not have this, and hadb.history needs it.
-            attributes.publish(directly, notices.OUTAGE, "storage-stalled", node.other)
+            is_held_up = self._peer_is_held_up()
+            attributes.publish(
+                directly, notices.OUTAGE, "server-silent" if is_held_up else "storage-stalled", node.other
+            )
             if self._has_had_luns(stalled - TOLD):
                 self._relay.tell(CONSENT, asked_at, 0)
-                print(
-                    f"{node.other} has lacked its LUNs for {stalled:.0f} s: it may reset itself", flush=True
+                why = (
+                    f"the system disk of {node.other} hangs, and its server has not served clients"
+                    if is_held_up
+                    else f"{node.other} has lacked its LUNs"
                 )
+                print(f"{why} for {stalled:.0f} s: it may reset itself", flush=True)
 
     def _has_had_luns(self, seconds: float) -> bool:
         return self._node.now - self._lacked_luns_at >= seconds >= TOLD

@@ -35,7 +35,7 @@ _HEADER, _VERSION = struct.Struct("!5sdd"), b"hadb1"
 # Takes the place of the version, before entries whose SYN has come while the sender lacked the VIP.
 _UNANSWERED = b"hadb-"
 # These take the place of the version, before two numbers of their own. A monitor that does not know them drops them.
-REQUEST, CONSENT, STALL = b"hadb?", b"hadb!", b"hadb."
+REQUEST, CONSENT, STALL, SYSTEM_DISK = _WORDS = b"hadb?", b"hadb!", b"hadb.", b"hadb/"
 _ENTRY = struct.Struct("!16sH16sH")
 _IN_A_DATAGRAM = 32  # entries, for IPv6's smallest MTU
 _REST = 0.001  # s after each turn, so that a flood leaves the monitor's other threads their time
@@ -75,7 +75,7 @@ class Relay:
         self.unanswered = Syns()
         self.saved_at, self.heard_at = 0.0, -math.inf
         self.signatures, self.rejected_at = signatures.Signatures(), -math.inf
-        self.told = {word: queue.Queue[tuple[float, float]](1) for word in (REQUEST, CONSENT, STALL)}
+        self.told = {word: queue.Queue[tuple[float, float]](1) for word in _WORDS}
         self._vips, self._keep = vips, keep
         self._wanted = [
             (nic, str(own), str(peer), int(port)) for nic, (own, peer, port) in zip(nics, links, strict=False)
@@ -97,7 +97,7 @@ class Relay:
         return list(map(_connection, young))
 
     def tell(self, word: bytes, first: float, second: float) -> None:
-        """Send :data:`REQUEST`, :data:`CONSENT` or :data:`STALL`."""
+        """Send :data:`REQUEST`, :data:`CONSENT`, :data:`STALL` or :data:`SYSTEM_DISK`."""
         self._send_signed(_HEADER.pack(word, first, second))
 
     def heard(self, word: bytes) -> tuple[float, float] | None:

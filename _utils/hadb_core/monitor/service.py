@@ -7,13 +7,14 @@ import subprocess
 import sys
 import threading
 import time
+from functools import partial
 
 from hadb_core import notices
 from hadb_core.checks import listing, table
 from hadb_core.effects import attributes, daemon
 from hadb_core.errors import HadbError
 from hadb_core.findings import DOWN, ERROR, Finding
-from hadb_core.monitor import clients, fencing, judge, network, node, own_port, reach
+from hadb_core.monitor import clients, fencing, judge, memory, network, node, own_port, reach
 from hadb_core.monitor.disks import Disks
 from hadb_core.monitor.fail_counts import FailCounts, follow_fence_devices
 from hadb_core.monitor.last_resort import LastResort
@@ -22,10 +23,14 @@ from hadb_core.monitor.peer_stall import PeerStall
 from hadb_core.monitor.release import LunRelease
 from hadb_core.monitor.schedule import Schedule
 from hadb_core.monitor.server import Server
+from hadb_core.monitor.system_disk import SystemDisk
+from hadb_core.monitor.temporary_files import TemporaryFiles
 from hadb_core.monitor.vips import VipProbe
 from hadb_core.notices import BAD
 from hadb_core.process import directly
 
+# Sessions that wait to write to the error log keep their connections.
+_NOT_SERVED = ("server-silent", "commits-stalled", "connections-full")
 _RETRY = 5  # s after an action has failed
 _STUCK = 600  # s; longer than the timeouts of all commands of one action together
 
@@ -47,8 +52,11 @@ class Monitor:
         self._own_port = own_port.OwnPort(here)
         self._fence_test = fencing.FenceTest(here)
         self._release = LunRelease(here, self._disks)
-        self._last_resort = LastResort(here, self._disks, self._clients.relay)
-        self._peer_stall = PeerStall(here, self._disks, self._clients.relay)
+        self._system_disk = SystemDisk(here)
+        self._peer_stall = PeerStall(here, self._disks, self._clients.relay, self._system_disk)
+        self._last_resort = LastResort(
+            here, self._disks, self._clients.relay, self._is_held_up, self._peer_is_held_up
+        )
         self._fail_counts = FailCounts(here)
         self._outage = ""
         self._acted_at = self._published_at = here.now
@@ -57,6 +65,8 @@ class Monitor:
         """Start the threads, and keep the clock. Nothing here waits for a disk or a program."""
         threads = (
             self._disks.run,
+            self._system_disk.run,
+            TemporaryFiles(self._node).run,
             *(segment.run for segment in self._segments),
             self._clients.run,
             self._clients.save,
@@ -72,12 +82,26 @@ class Monitor:
             self._act,
             self._report,
         )
-        for _ in daemon.seconds(*threads):
+        for _ in daemon.seconds(*(partial(self._system_disk.outlast, one) for one in threads)):
             self._node.tick()
-            if self._node.now - min(self._acted_at, self._published_at) > _STUCK:
+            if self._system_disk.finding():
+                # No new monitor could start, and the peer would hear of it no more.
+                self._acted_at = self._published_at = self._node.now
+            elif self._node.now - min(self._acted_at, self._published_at) > _STUCK:
                 sys.exit(f"an action or a report has not ended within {_STUCK} s")
             self._peer_stall.look()
             self._last_resort.look()
+
+    def _is_held_up(self) -> bool:
+        """Return whether the system disk hangs, and the server has stopped serving clients on a volume that works."""
+        if not (self._system_disk.hangs and self._node.has_volume()):
+            return False
+        volume_works = self._disks.stalled < notices.TOLD and not self._clients.findings()
+        return volume_works and any(one.code in _NOT_SERVED for one in self._server.findings())
+
+    def _peer_is_held_up(self) -> bool:
+        """Return whether a peer that asks to leave does so for its system disk alone."""
+        return bool(self._peer_stall.of_system_disk()) and not self._peer_stall.finding()
 
     def _report(self) -> None:
         """Publish once a second."""
@@ -107,7 +131,9 @@ class Monitor:
                 notices.FILES: here.notes.file_digests,
                 notices.HEALTH: health,
                 notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",
-                notices.PEER_STALL: notices.written(self._peer_stall.finding()),
+                notices.PEER_STALL: notices.written(
+                    self._peer_stall.finding(), self._peer_stall.of_system_disk()
+                ),
             }
         )
         outage = next((one.code for one in found if table.severity(one.code) == DOWN), "")
@@ -124,6 +150,7 @@ class Monitor:
         has_server = has_volume and bool(here.server())
         found = [
             *self._disks.findings(),
+            self._system_disk.finding(),
             *(segment.finding() for segment in segments),
             *(conflict for segment in segments for conflict in segment.conflicts()),
             *(self._server.findings() if has_volume else [self._vips.finding()]),
@@ -190,6 +217,7 @@ if __name__ == "__main__":
     # Before 3.11.5 all threads stand still while vfork waits for a disk (CPython gh-104372).
     if sys.version_info < (3, 11, 5):
         vars(subprocess)["_USE_VFORK"] = False
+    memory.lock()
     this_node = node.read()
     threading.Thread(target=fencing.finish_reboot, args=(this_node,), daemon=True).start()
     Monitor(this_node).run()

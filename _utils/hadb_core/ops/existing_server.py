@@ -76,7 +76,7 @@ def adoption(host: Host, document: Document) -> dict[str, list[str]]:
         settings = [items.refused("server", error.reason, error.remedy)]
     settings += of_server.paths(existing, mount_point)
     if document["pacemaker"]["agents"] == "hadb":
-        settings += of_server.temporary_files(variables, config, places.mounted("/tmp"))
+        settings += of_server.temporary_files(variables, config)
     return items.by_fate([*settings, *of_server.accounts(contents, facts, target, config, resolves_names)])
 
 

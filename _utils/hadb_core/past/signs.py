@@ -51,7 +51,7 @@ _STOPPED = r"Stopping (corosync|pacemaker)\.service"
 ON_PURPOSE = f"{SHUTDOWN}|{_STOPPED}"
 _NO_STORAGE = "{1} had lost every path to a LUN, or its storage stalled"
 _NO_PATH = r"remaining active paths: 0\b"
-_NO_WRITE = r"^writing to (\S+) (?:failed$|takes longer than)"
+_NO_WRITE = r"^writing to (\S+) (?:failed(?::|$)|takes longer than)"
 _NO_ANSWER = r"the server \(process \d+\) lives, but does not answer"
 STALL = f"{_NO_PATH}|{_NO_WRITE}|{_NO_ANSWER}"
 """What a node says only after it has waited in vain, and its clients with it."""
@@ -75,6 +75,8 @@ _RULES = (
     # The next attempt finds the node off, though it had power when it failed.
     ("pacemaker-fenced", r"fence_hadb: (BMC \S+ took the command 'power off'.+?)(?: \]|$)", "fencing had failed: {1}"),
     ("hadb-monitor", LACKED, "{1} had lacked its LUNs for {2} s, and reset itself because its Pacemaker did not act"),
+    ("hadb-monitor", r"^the system disk of (\S+) hangs, and its server",
+     "the system disk of {1} hung and held up its server, so it reset itself"),
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
      "{1} stopped responding: frozen, panicked, rebooting, or off the network"),

@@ -62,17 +62,13 @@ class Instance:
         return bool(server()) and os.path.exists(self.socket)
 
     def has_lost_its_volume(self) -> bool:
-        """Return whether the LUNs were given up or the filesystem has failed. The node is then about to be fenced."""
-        has_failed = bool(self._mount_flags() & {"ro", "emergency_ro", "shutdown"})
-        return os.path.exists(f"{STATE}/storage-given-up") or has_failed
+        """Return whether the LUNs were given up or an agent's write was refused. The node is about to be fenced."""
+        return any(os.path.exists(f"{STATE}/{name}") for name in ("storage-given-up", "volume-failed"))
 
     def may_run(self) -> bool:
         """Return whether a server of this database can be running here, also one that was started by hand."""
-        return bool(server() or self._mount_flags())
-
-    def _mount_flags(self) -> set[str]:
         mounts = (line.split() for line in _text("/proc/self/mounts").splitlines())
-        return {flag for mount in mounts if mount[1] == self._mount_point for flag in mount[3].split(",")}
+        return bool(server()) or any(mount[1] == self._mount_point for mount in mounts)
 
 
 def server() -> int:

@@ -5,6 +5,7 @@ Status, verify, switchover, beacon and the monitor all ask here.
 
 from __future__ import annotations
 
+import socket
 import xml.etree.ElementTree as ET
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
@@ -60,6 +61,11 @@ def takeover(
         [*reports.of_heartbeat(run_all), *reports.of_passive(run_all, passive)] if has_passive else []
     )
     of_active = reports.of_active(run_all, active) if active else []
+    told = reports.of_peer(run_all) if active else []
+    if socket.gethostname() != active:
+        of_active = reports.with_told(of_active, told)
+    elif has_passive:
+        of_passive = reports.with_told(of_passive, told)
     reasons = [*foreseen.obstacles, *(one for one in of_passive if _is_obstacle(one, of_active))]
     of_data = [one for one in of_active if one.code in table.OF_THE_DATA]
     findings = [_at(active, one) for one in of_active if one not in of_data]

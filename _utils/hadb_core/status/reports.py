@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from pathlib import Path
 
 from hadb_core import files, notices
@@ -14,12 +15,21 @@ from hadb_core.process import RunAll, run
 _LONG_TOKEN = 4000  # ms; below it a silent node is given up about as soon as this could tell
 
 
+def of_peer(run_all: RunAll) -> list[Finding]:
+    """Return what the other node has told this one past its own Pacemaker, which may stand still."""
+    # Only this node's own attribute: the other node's may be as old as the report that it is to correct.
+    return notices.read(asked(run_all, notices.PEER_STALL)) if Path(notices.OF_SERVICE).exists() else []
+
+
+def with_told(reported: Sequence[Finding], told: Sequence[Finding]) -> list[Finding]:
+    """Return a node's report, after what it lacks of :func:`of_peer`: that is newer."""
+    codes = {one.code for one in reported}
+    return [*(one for one in told if one.code not in codes), *reported]
+
+
 def of_active(run_all: RunAll, node: str) -> list[Finding]:
     """Return what the active node finds wrong with the service and its backups."""
     found = _of_monitor(run_all, node)
-    if Path(notices.OF_SERVICE).exists() and all(one.code != "storage-stalled" for one in found):
-        # Only this node's own attribute: the other node's may be as old as the report that it is to correct.
-        found += notices.read(asked(run_all, notices.PEER_STALL))
     if service_settings.lack_backups():
         # Nothing tells whether the site has backups, so a silent archiver is no finding.
         found += notices.read(asked(run_all, notices.BACKUP, node))

@@ -19,9 +19,10 @@ instance=${OCF_RESOURCE_INSTANCE:-$agent}
 level=${OCF_CHECK_LEVEL:-0}
 # What agents must remember between two actions; gone after a boot, as what it speaks of.
 state=${HADB_AGENT_STATE:-/run/hadb/agents}
-mounts=${HADB_MOUNTS:-/proc/mounts}
 # There when hadb-monitor has found that only this node has lost its LUNs: nobody is to wait for them any more.
 given_up=$state/storage-given-up
+# There when the volume has refused the last write. The port's holder reads it: a write of its own could hang, or hold the mount.
+volume_failed=$state/volume-failed
 
 # log LEVEL MESSAGE...: to the system log, without waiting for it.
 log() {
@@ -133,6 +134,8 @@ bounded() {
     shift
     "$@" </dev/null >"$state/$instance.said" 2>&1 &
     bounded_pid=$!
+    # A healthy disk has answered long before the first regular look.
+    sleep 0.003
     if wait_for "${bounded_for}00" bounded_over && gone "$bounded_pid"; then
         wait "$bounded_pid"
     else
@@ -141,11 +144,27 @@ bounded() {
     fi
 }
 
-# write_block FILE: for `bounded`; a write that ends when the disk has it. Where the server's account can write, a link
-# or a FIFO may have taken the file's name. Not oflag=direct, with which Rust's dd fails on a healthy disk.
+# write_block FILE [sync]: for `bounded`. Only a write shows that the kernel has given a filesystem up: Linux 6.1 and 6.12 go on
+# listing it as rw. With sync it ends when the disk has it. The same block each time, so that it needs no free space.
+# Where the server's account can write, a link or a FIFO may have taken the file's name. Not oflag=direct, with which Rust's dd
+# fails on a healthy disk.
 write_block() {
     if [ -L "$1" ] || { [ -e "$1" ] && [ ! -f "$1" ]; }; then rm -rf -- "$1"; fi
-    exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag=sync,nofollow,nonblock conv=notrunc
+    exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag="${2:+$2,}nofollow,nonblock" conv=notrunc
+}
+
+# volume_refused STATUS: whether a write_block on the volume that has ended so shows it to have failed. One that is full has not.
+# Sets $refusal to the words of dd.
+volume_refused() {
+    refusal=
+    [ "$1" = 0 ] || read -r refusal <"$state/$instance.said"
+    case $1/$refusal in
+        0/* | *'No space left'* | *'quota exceeded'*)
+            [ ! -e "$volume_failed" ] || rm -f "$volume_failed"
+            return 1
+            ;;
+    esac
+    : >"$volume_failed"
 }
 
 bounded_over() {
@@ -189,23 +208,6 @@ out_of_order() {
 $(timeout 10 cibadmin --query --xpath "//lrm_resource[@id='$instance']" 2>/dev/null)
 END
     [ "$failed" ] && [ "$failed" = "$succeeded" ] && [ "$failed_at" -le "$succeeded_at" ]
-}
-
-# shut_down FLAGS DIRECTORY TYPE: whether the kernel has given up a filesystem that is mounted with these flags after an error; since
-# Linux 6.15 they say so beside a rw that lies, before it made it ro. XFS only fails each look.
-shut_down() {
-    [ "$3" != xfs ] || [ -e "$2/." ] || return 0
-    case ",$1," in *,emergency_ro,* | *,shutdown,*) ;; *) false ;; esac
-}
-
-# read_only DIRECTORY: whether the filesystem that holds it takes no writes; sets $holder to where that is mounted, and $kind.
-read_only() {
-    holder='' flags='' kind=''
-    while read -r _ at type given _; do
-        # Of two mounts on one directory the later one counts.
-        case $1/ in "${at%/}"/*) [ ${#at} -lt ${#holder} ] || holder=$at flags=$given kind=$type ;; esac
-    done <"$mounts"
-    shut_down "$flags" "$holder" "$kind" || case ",$flags," in *,ro,*) ;; *) false ;; esac
 }
 
 # mapped VG [LV]: whether the kernel has this volume, or without LV any volume of the group, as a device.

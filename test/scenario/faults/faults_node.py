@@ -71,12 +71,6 @@ def run_out_of_memory(stage: Stage) -> None:
     assert stage.lab.ask(stage.active, asked).stdout == running, "Pacemaker was shut down with the server"
 
 
-def fill_root(stage: Stage) -> None:
-    """The root filesystem of the active node is full."""
-    with full(stage.lab, stage.active, "/"):
-        stage.watch(CALM)
-
-
 def take_over_with_full_root(stage: Stage) -> None:
     """The active node's plug is pulled while the root filesystem of the passive one is full: it takes over all the same."""
     with full(stage.lab, stage.passive, "/"):
@@ -167,7 +161,6 @@ SCENARIOS = (
     Scenario("active frozen for a moment", freeze_for_a_moment, cases=("A6",), tier="nightly"),
     Scenario("active without processor time", keep_busy, cases=("A7",), tier="nightly"),
     Scenario("active out of memory", run_out_of_memory, budget=budgets.FAILOVER, explained=("db-server",), cases=("A8",), tier="nightly"),
-    Scenario("root filesystem of the active full", fill_root, cases=("A9",), tier="nightly"),
     Scenario("takeover by a node with a full disk", take_over_with_full_root, fenced=("active",), budget=budgets.FAILOVER, cases=("A9",)),
     Scenario("takeover by a node with a read-only disk", take_over_without_writing, fenced=("active",), budget=budgets.FAILOVER, cases=("A9",)),
     Scenario("clock of the active jumps", jump_clock, cases=("A10",)),

@@ -23,6 +23,7 @@ from scenario.faults import (
     faults_serving,
     faults_settings,
     faults_storage,
+    faults_system_disk,
     faults_takeover,
     faults_unfit,
     faults_unseen,
@@ -36,7 +37,7 @@ _OTHERS: tuple[Scenario, ...] = (
     *faults_formula.SCENARIOS, *faults_settings.SCENARIOS,
     *faults_address.SCENARIOS, *faults_bmc.SCENARIOS, *faults_unfit.SCENARIOS, *faults_upgrade.SCENARIOS,
     *faults_patience.SCENARIOS, *faults_serving.SCENARIOS, *faults_monitor.SCENARIOS, *faults_port.SCENARIOS,
-    *faults_checks.SCENARIOS, *faults_unseen.SCENARIOS, *faults_routed.SCENARIOS,
+    *faults_checks.SCENARIOS, *faults_unseen.SCENARIOS, *faults_routed.SCENARIOS, *faults_system_disk.SCENARIOS,
 )  # fmt: skip
 # The scenarios of `make test-all` come first.
 ALL: tuple[Scenario, ...] = tuple(sorted((*faults.SCENARIOS, *_OTHERS), key=lambda one: one.tier == "faults"))

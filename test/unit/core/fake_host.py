@@ -31,6 +31,7 @@ from hadb_core.checks import (
     sbd,
     server,
     storage,
+    system_disk,
     table,
 )
 from hadb_core.checks import host as host_checks
@@ -180,6 +181,7 @@ class Host:
             if self.server_answers:
                 self.monitor._server._next_probe = self.node.now
             self.monitor._reporter._next_metrics = 0.0
+            self.monitor._system_disk.write()
             self.monitor._publish()
 
     @property
@@ -238,7 +240,7 @@ class Host:
         return made
 
     def _lay_out(self):
-        for folder in ("dbmnt", "metrics", "apparmor.d", "net/vec0", "net/vec1", "net/vec2", "log"):
+        for folder in ("dbmnt", "metrics", "apparmor.d", "net/vec0", "net/vec1", "net/vec2", "log", "system"):
             (self.home / folder).mkdir(parents=True)
         self.write("mountinfo", "22 1 98:0 / / rw,relatime shared:1 - ext4 /dev/root rw\n")
         self.write("meminfo", "MemTotal:        8192000 kB\nMemAvailable:    6144000 kB\n")
@@ -317,6 +319,8 @@ class Host:
         self.patch.setattr(heartbeat, "VOTE_RETURNS", 0)
         self.patch.setattr(pacemaker, "SAVE_PAUSE", 0)
         self.patch.setattr(data, "SECOND_LOOK", 0)
+        self.patch.setattr(system_disk, "DIRECTORIES", [str(self.home / "system")])
+        self.patch.setattr(os, "fdatasync", lambda _: None)
         # Whether this machine lets a test's user look at its parent is no matter of hadb.
         self.patch.setattr(os, "getppid", os.getpid)
 

@@ -265,6 +265,11 @@ def unmap(host):
     )
 
 
+def hang_system_disk(host):
+    host.monitor._system_disk._writing_since = 0
+    host.monitor._system_disk.write = lambda: None
+
+
 def mount_stranger(host):
     host.mount(host.home / "dbmnt")
 
@@ -439,7 +444,8 @@ HARMS = (
          lambda host: host.write("block/loop0/loop/backing_file", f"{host.home}/dbmnt/image\n")),
     Harm("filesystem-type", "the volume holds xfs", lambda host: host.mount(host.home / "dbmnt", "252:2", "xfs")),
     Harm("filesystem-errors", "has recorded 3 errors", lambda host: host.write("ext4/dm-2/errors_count", "3\n")),
-    Harm("root-read-only", "the root filesystem is read-only", lambda host: host.mount("/", options="ro")),
+    Harm("root-read-only", "takes no writes", removing("system")),
+    Harm("system-disk-hung", "hangs", later=hang_system_disk),
     Harm("disk-filling", "/var is filling up: 85 %", using(85)),
     Harm("disk-full", "/var is full: 97 %", using(97)),
     Harm("agent-missing", "agents/server is missing", lambda host: host.write("agents/server")),

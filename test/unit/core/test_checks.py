@@ -47,7 +47,7 @@ from hadb_core.checks import (
 from hadb_core.checks.table import ACTIVE, PASSIVE, By
 from hadb_core.effects import attributes, watchdog
 from hadb_core.findings import finding
-from hadb_core.monitor import fencing, release, schedule
+from hadb_core.monitor import fencing, relay, release, schedule
 from hadb_core.ops import volume
 from hadb_core.port import instance
 from support import load
@@ -56,11 +56,11 @@ RUNBOOK = (ROOT / "docs/runbook.md").read_text()
 OF_NODES = re.findall(
     r"(?m)^### (.+)$", RUNBOOK[RUNBOOK.index("\n## Codes: ") : RUNBOOK.index("\n## Codes: check, verify")]
 )
-# What changed `hadb-health` in 1.1.0. No other code may.
+# What changed `hadb-health` in 1.1.0, and a hung system disk. No other code may.
 DEGRADING = {
     *("storage-stalled", "network-lost", "network-unsteady", "gateway-lost", "volume-unseen", "mount-point"),
     *("agent-missing", "server-unstartable", "port-taken", "root-read-only", "disk-full", "server-older"),
-    *("apparmor", "key-differs"),
+    *("apparmor", "key-differs", "system-disk-hung"),
 }
 # Rows of both roles, where this harm shows on one: the passive node compares its files, and fences the active one.
 ONLY_ON = {"there is no interface vec0 for the VIPs": PASSIVE, "fence-device": PASSIVE}
@@ -171,6 +171,35 @@ def test_each_command_reports_a_fault_as_its_row_says(monkeypatch, tmp_path, har
             assert gives_up_luns(host) == (harm.code not in DEGRADING)
     elif harm.code not in ("storage-stalled", "network-lost", "gateway-lost"):
         assert host.health == notices.GOOD
+
+
+@pytest.mark.parametrize("hangs", [True, False])
+@pytest.mark.parametrize(("is_active", "says"), [(True, "cannot take over"), (False, "can take over")])
+def test_a_peer_without_its_system_disk_is_not_ok_whatever_it_has_published(
+    monkeypatch, tmp_path, is_active, says, hangs
+):
+    host = Host(monkeypatch, tmp_path, is_active).start()
+    host.watch()
+    host.monitor._clients.relay.told[relay.SYSTEM_DISK].put((hangs, 0))
+    host.monitor._peer_stall.look()
+    host.watch(1)
+    assert host.line().startswith(f"WARNING: database on db1, db2 {says}")
+    assert f"the system disk of {host.other} {'hangs' if hangs else 'takes no writes'}" in host.line()
+    host.watch(3)
+    assert host.line().startswith("OK: ")
+
+
+def test_only_a_hung_system_disk_beside_a_silent_server_on_a_working_volume_holds_a_node_up(active):
+    monitor = active.start().monitor
+    active.server_answers = False
+    active.watch()
+    assert not monitor._is_held_up()
+    monitor._system_disk._writing_since = 0
+    assert monitor._is_held_up()
+    monitor._clients._written_at = 0
+    assert not monitor._is_held_up()
+    monitor._clients._written_at = monitor._server._next_probe = active.node.now
+    assert not monitor._is_held_up()
 
 
 def test_all_faults_are_reported_at_once_also_beside_a_check_that_cannot_tell(passive):

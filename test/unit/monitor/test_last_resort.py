@@ -12,6 +12,7 @@ from hadb_core.checks import heartbeat
 from hadb_core.monitor import last_resort, relay
 from hadb_core.monitor.peer_stall import PeerStall
 from hadb_core.monitor.relay import CONSENT, REQUEST, STALL
+from hadb_core.monitor.system_disk import SystemDisk
 from hadb_core.notices import TOLD
 from hadb_core.past import signs
 
@@ -24,8 +25,11 @@ class Side:
         self.disks = SimpleNamespace(stalled=0, is_hopeless=lambda: True)
         self.relay = relay.Relay([], [], [])
         self.relay._links = {"own": link}
-        self.resort = last_resort.LastResort(node, self.disks, self.relay)
-        self.stall = PeerStall(node, self.disks, self.relay)
+        self.system_disk, self.is_held_up = SystemDisk(node), False
+        self.stall = PeerStall(node, self.disks, self.relay, self.system_disk)
+        self.resort = last_resort.LastResort(
+            node, self.disks, self.relay, lambda: self.is_held_up, lambda: bool(self.stall.of_system_disk())
+        )
 
     def tick(self, is_stalled):
         self.node.now += 1
@@ -68,6 +72,16 @@ def test_the_node_resets_itself_once_pacemaker_has_had_its_turn(pair, cluster, c
     assert "--name hadb-outage --update storage-stalled --node db1" in cluster.changes[0]
     said = signs.Said(0, "db2", "hadb-monitor", capsys.readouterr().out)
     assert signs.read(said).cause.startswith(f"db1 had lacked its LUNs for {DUE} s, and reset itself")
+
+
+def test_a_hung_system_disk_is_told_and_resets_the_node_only_once_it_holds_up_the_server(pair, capsys):
+    pair.db1.system_disk._writing_since = pair.db1.node.now
+    assert not pair.resets_within(300, db1_stalls=False)
+    assert pair.db2.stall.of_system_disk().found == "the system disk of db1 hangs"
+    pair.db1.is_held_up = True
+    assert not pair.resets_within(DUE, db1_stalls=False) and pair.resets_within(2, db1_stalls=False)
+    said = signs.Said(0, "db2", "hadb-monitor", capsys.readouterr().out)
+    assert signs.read(said).cause.startswith("the system disk of db1 hung")
 
 
 def test_the_peer_knows_of_a_stall_for_as_long_as_it_lasts(pair):

@@ -20,7 +20,14 @@ from hadb_core.errors import HadbError
 from hadb_core.process import RunAll, run
 
 # A backup has only the redo log that was written meanwhile, and no temporary tables.
-_NOT_COPIED = ("ib_logfile*", "#innodb_redo/*", "ibtmp*", "#innodb_temp/*", reserve_file.NAME)
+_NOT_COPIED = (
+    "ib_logfile*",
+    "#innodb_redo/*",
+    "ibtmp*",
+    "#innodb_temp/*",
+    "mysql/.hadb-tmp/*",
+    reserve_file.NAME,
+)
 # What the server that checks it writes: 8 MiB of redo log, and 12 MiB of temporary tables.
 _OF_TRIAL = 20 << 20
 

@@ -1,0 +1,16 @@
+"""Keeping the monitor in memory. A page that is read again would wait for the disk whose hang it is to report."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+
+_CURRENT, _FUTURE, _ON_FAULT = 1, 2, 4  # of mlockall(2)
+
+
+def lock() -> None:
+    """Lock the program and its libraries whole, and later memory once it is used. Call it before threads start."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    # In two steps, because each thread reserves 8 MiB for a stack that it hardly uses.
+    if libc.mlockall(_CURRENT) or libc.mlockall(_FUTURE | _ON_FAULT):
+        print(f"the monitor's memory cannot be locked: {os.strerror(ctypes.get_errno())}", flush=True)
