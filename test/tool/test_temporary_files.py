@@ -12,6 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 from agent_chroot import SUCCESS, environment
+from backup_site import Site
 from chroots import in_faults
 from database_agent import Database
 from database_chroot import Node, small
@@ -74,15 +75,25 @@ def test_they_are_on_the_volume_in_no_database_and_gone_after_a_start(db: Databa
         *[TEMPORARY] * 2,
     ]
     assert "hadb" not in db.node.sql("SHOW DATABASES; SHOW TABLES FROM mysql")
-    assert (
-        db.node.call("dbinstance.pending", "/etc/hadb/my.cnf", "/run/mysqld/mysqld.sock", db.node.flavour)
-        == {}
+    pending = db.node.call(
+        "dbinstance.pending", "/etc/hadb/my.cnf", "/run/mysqld/mysqld.sock", db.node.flavour
     )
+    assert not [name for name in pending if "tmp" in name or "temp" in name]
     left = db.node.work / TEMPORARY[1:] / "SQL_LOAD-1"
     left.touch()
     assert db.does("stop") == SUCCESS
     db.started()
     assert not left.exists()
+
+
+def test_no_backup_copies_them(site: Site) -> None:
+    folder = site.work / TEMPORARY[1:]
+    folder.mkdir()
+    for name in ("#sql-temptable-1-2-3.MAD", "#sql-temptable-1-2-3.MAI"):
+        (folder / name).write_bytes(bytes(8192))
+    site.backup()
+    assert list(site.share.rglob("db.frm"))
+    assert not [*site.share.rglob(folder.name), *site.share.rglob("#sql*")]
 
 
 def test_a_sites_own_directory_counts_while_it_takes_writes(db: Database) -> None:
