@@ -65,6 +65,25 @@ LACKED = r"^(\S+) has lacked its LUNs for (\d+) s"
 """What the monitor notes for a peer whose system disk hangs, and which has noted nothing itself."""
 # The attribute lists all of the monitor's findings, so others may come first.
 _FINDING = r"Setting hadb-service\[(\S+)\].* -> .*"
+# Signals of a program's own faults: illegal instruction, abort, bus error, arithmetic, segmentation, bad system call.
+_CRASHES = (4, 6, 7, 8, 11, 31)
+_ENDED = r"the server \(process \d+\) ended with status "
+_VOLUME_FULL = "the volume of the database was full"
+# The directory of the first absolute path that is not the program's own. A path with ./ is in the data directory.
+_DIRECTORY = r"[ '(](/[^\s'()]*)/[^\s'()/]*"
+_IN_DATA = r"[ '(]\./"
+
+
+def _failed(number: int, words: str) -> str:
+    """Return a pattern for a line with an error of the system, by its number or its words; it consumes nothing."""
+    # Not InnoDB's "returned OS error", which counts in its own way.
+    return rf"^(?=.*(?:(?:Errcode:|errno[:=]?|error number|failed with error|OS error:) ?{number}\b|{words}))"
+
+
+_NO_ROOM = _failed(28, "No space left on device|Disk (?:is )?full|Got error 28 ")
+_NO_QUOTA = _failed(122, "Disk quota exceeded")
+# The server's words, without MySQL's number and the program's name.
+_WORDS = r"(?:\[MY-\d+\] \[\w+\] )?(?:\S*(?:mariadbd|mysqld): )?(.*\S)"
 _RULES = (
     (HADB, COMMAND, "{1}: {2}"),
     ("pacemaker-fenced", FENCE_REQUEST, "somebody had {1} fenced"),
@@ -91,15 +110,32 @@ _RULES = (
     ("pacemakerd", r"(pacemaker-\w+)\[\d+\] terminated with signal|Respawning (?:subdaemon )?(pacemaker-\w+)",
      "a daemon of Pacemaker on {node} was killed or crashed"),
     (r"pacemaker-\w+", r"No space left on device", "the root filesystem of {node} was full"),
-    (_SERVER_LOG, r"(?:Disk|The table '[^']*') is full|No space left on device|Errcode: 28\b", "the volume of the database was full"),
+    ("pacemaker-attrd", f"{OUTAGE}volume-full", _VOLUME_FULL),
+    ("pacemaker-controld", rf"Result of start operation for {SERVER} on .*\(the volume is full", _VOLUME_FULL),
+    # The servers call a used-up quota a full disk as well.
+    (_SERVER_LOG, f"{_NO_QUOTA}{_WORDS}", "the server on {node} had used up its disk quota: {1}"),
+    (_SERVER_LOG, f"{_NO_ROOM}.*?{_IN_DATA}", _VOLUME_FULL),
+    (_SERVER_LOG, f"{_NO_ROOM}.*?{_DIRECTORY}", "the filesystem of {1} on {node} was full"),
+    (_SERVER_LOG, f"{_NO_ROOM}{_WORDS}", "a filesystem of {node} was full, and the server did not say which: {1}"),
     ("kernel", r"Aborting journal on device (\S+?)(?:-\d+)?\.?$", "{node} could not write to its disk ({1})"),
     (r"filesystem\(\S+\)", _NO_WRITE, "{node} could not write to its disk ({1})"),
     (r"filesystem\(\S+\)", r"^(?:the kernel shut down )?(\S+) (?:after an error|is read-only)$", "{1} on {node} became read-only"),
     (_SERVER_LOG, r"(unknown (?:variable|option) '[^']*')", "the server on {node} refused its configuration: {1}"),
+    (_SERVER_LOG, _failed(5, "Input/output error") + _WORDS, "the server on {node} got an I/O error: {1}"),
+    (_SERVER_LOG, _failed(30, "Read-only file system") + _WORDS, "the server on {node} met a read-only filesystem: {1}"),
+    (_SERVER_LOG, _failed(24, "Too many open files") + _WORDS, "the server on {node} could open no more files: {1}"),
+    (_SERVER_LOG, _failed(12, "Out of memory|Cannot allocate memory") + _WORDS, "the server on {node} got no more memory: {1}"),
+    (_SERVER_LOG, rf"^(?=.*Database page corruption){_WORDS}", "the server on {node} found damaged data: {1}"),
+    (_SERVER_LOG, r"\[FATAL\] (.*\S)", "the server on {node} gave up: {1}"),
+    (_SERVER_LOG, r"(Assertion failure.*\S)", "the server on {node} crashed: {1}"),
+    (_SERVER_LOG, r"got signal (\d+)", "the server on {node} crashed (signal {1})"),
     (r"server\(\S+\)", _NO_ANSWER, "the server on {node} hung: it was running, but did not answer"),
     (r"server\(\S+\)", r"the server \(process \d+\) hangs: killing it", "the server on {node} hung: it did not stop"),
-    (r"server\(\S+\)", r"the server \(process \d+\) ended with status 137", "the server on {node} was killed (signal 9)"),
-    (r"server\(\S+\)", r"the server \(process \d+\) ended with status (\d+)", "the server on {node} exited with status {1}"),
+    # A shell adds 128 to the signal that has ended its child.
+    *((r"server\(\S+\)", rf"{_ENDED}{128 + number}\b",
+       f"the server on {{node}} {'crashed' if number in _CRASHES else 'was killed'} (signal {number})")
+      for number in range(1, 32)),
+    (r"server\(\S+\)", rf"{_ENDED}(\d+)", "the server on {node} exited with status {1}"),
     ("pacemaker-attrd", f"{OUTAGE}network-lost", "{1} had lost the client network"),
     ("pacemaker-attrd", f"{OUTAGE}commits-stalled", "commits stalled on {1}, as under a global read lock"),
     ("pacemaker-attrd", f"{OUTAGE}server-silent", "the server on {1} did not answer"),
@@ -124,6 +160,8 @@ _RULES = (
      "{2} answered for the VIP {3}, so clients may have reached it instead of {1}"),
     ("pacemaker-attrd", rf"{_FINDING}\[connections-full\] all (\d+)",
      "all {2} connections of the server on {1} were in use: new clients got 'Too many connections'"),
+    # At a limit of its own, or of its disk.
+    (_SERVER_LOG, r"(The table '[^']*' is full)", "the server on {node} refused a write: {1}"),
 )  # fmt: skip
 _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
 
@@ -131,7 +169,7 @@ SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pa
             "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", "fence_hadb_sbd", f"server({SERVER})",
             f"filesystem({FILESYSTEM})", "hadb-monitor", HADB)  # fmt: skip
 """Whose lines in the journal count."""
-WORDS = "|".join(f"(?:{text})" for _, text, _ in _RULES)
+WORDS = "|".join(f"(?:{text})" for speaker, text, _ in _RULES if speaker != _SERVER_LOG)
 """What journalctl is to look for in them: the rest of a journal is not even sent."""
 
 
