@@ -217,7 +217,7 @@ def configured(
         Of the volume. A change that puts a part of the instance elsewhere fails the state.
 
     **Safety**: a running server is not restarted; it takes the file at its next start. A new file is
-    first tried with the server of this node. One that it would not start with fails
+    first tried with the server of this node. One that it would not start with, or would not heed, fails
     the state, also in a test run, and the old file stays.
 
     .. code-block:: yaml
@@ -253,9 +253,19 @@ def configured(
             ]
             if found:
                 raise Invalid([*found, f"{name} was not changed."])
+        # What the server has run with so far must not stop the upgrade of its packages; the preflight refuses it.
+        is_new = there != text
         try:
             found = server_trial.faults(
-                here, text, flavour, binary, settings, start=there != text, path=name, mount_point=mount_point
+                here,
+                text,
+                flavour,
+                binary,
+                settings,
+                start=is_new,
+                strict=is_new,
+                path=name,
+                mount_point=mount_point,
             )
         except NotReady:
             return replace(

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import re
 import signal
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-from chroots import EACH_SERVER, SERVERS
-from database_chroot import Node, small
+import yaml
+from chroots import EACH_SERVER, SERVERS, WITH_MARIADB, in_faults
+from database_chroot import REPO, Node, small
+
+from hadb_core.database import db_heeded, db_open_files, db_trial
 
 FILE = "/etc/hadb/my.cnf"
 # What each server refuses: when it reads the file, and when it starts.
@@ -20,6 +24,40 @@ MISTAKES: dict[str, dict[str, Any]] = {
     "no such page size": {"innodb_page_size": 5000},
     "no such certificate": {"ssl_cert": "/nosuch.pem"},
     "no such directory": {"log_bin": "/no/such/bin"},
+}
+ORDINARY: dict[str, Any] = {
+    "loose-character-set-collations": "utf8mb3=utf8mb3_general_ci",
+    "loose-innodb-snapshot-isolation": "OFF",
+    "loose-slave_connections_needed_for_purge": 0,
+    "loose-ignore-db-dirs": "lost+found",
+    "innodb_buffer_pool_size": "100M",
+    "max_allowed_packet": 1000000,
+    "read_buffer_size": 200000,
+    "join_buffer_size": 1000000,
+    "key_buffer_size": "16m",
+    "tmp_table_size": "64M",
+    "max_binlog_size": "100M",
+    "binlog_expire_logs_seconds": 86400,
+    "long_query_time": 0.5,
+    "innodb_max_dirty_pages_pct": 75,
+    "innodb_open_files": 0,
+    "innodb_read_io_threads": 8,
+    "innodb_lru_scan_depth": 2048,
+    "innodb_file_per_table": 1,
+    "innodb_autoinc_lock_mode": 2,
+    "slow_query_log": "on",
+    "local_infile": False,
+    "skip-external-locking": None,
+    "performance_schema": True,
+    "performance_schema_max_table_instances": -1,
+    "thread_cache_size": 100,
+    "thread_stack": "256K",
+    "table_open_cache": 4000,
+    "table_definition_cache": 2000,
+    "back_log": 500,
+    "server_id": 7,
+    "transaction-isolation": "read-committed",
+    "sql_mode": "traditional",
 }
 
 
@@ -80,23 +118,63 @@ def test_a_server_that_runs_is_not_disturbed(node: Node) -> None:
     assert not list((node.work / "dbmnt/mysql").glob("bin.0*"))
 
 
-def test_a_new_value_that_the_server_would_replace_is_refused_with_the_line_to_write(node: Node) -> None:
-    for test in (True, False):
-        done = _configured(node, test, skip_name_resolve="noarg_present", **{"max-allowed-packet": "5G"})
-        assert done["result"] is False and not (node.work / "etc/my.cnf").exists()
-        assert "takes 'noarg_present' for OFF; write `skip_name_resolve: true`" in done["comment"]
-        assert "write `max-allowed-packet: 1073741824`" in done["comment"]
-    assert _configured(node, skip_name_resolve=True, **{"max-allowed-packet": 1073741824})["result"]
+@pytest.mark.parametrize("node", [*WITH_MARIADB, *in_faults("mysql-8.4")], indirect=True)
+def test_what_the_server_would_not_heed_is_refused_with_lines_that_it_accepts(node: Node) -> None:
+    unheeded = {
+        "skip_name_resolve": "noarg_present",
+        "max-allowed-packet": "5G",
+        "max_connections": 5 if node.flavour == "mariadb" else 4096,  # raised without a warning
+        "innodb_io_capacity": 5000,  # cut down when InnoDB starts
+        "innodb_io_capacity_max": 1000,
+        "loose-wait_timout": 60,
+    }
+    done = _configured(node, **unheeded)
+    assert done["result"] is False and not (node.work / "etc/my.cnf").exists()
+    assert "boolean value 'noarg_present' was" in done["comment"]
+    assert "unknown variable 'loose_wait_timout'" in done["comment"]
+    lines = dict(re.findall(r"write `([\w-]+): (\w+)`", done["comment"]))
+    assert lines == {
+        "skip_name_resolve": "true",
+        "max-allowed-packet": "1073741824",
+        "innodb_io_capacity": "1000",
+        **({"max_connections": "10"} if node.flavour == "mariadb" else {}),
+    }
+    del unheeded["loose-wait_timout"]
+    done = _configured(node, **unheeded | lines)
+    assert done["result"], done["comment"]
 
 
-def test_a_setting_that_the_server_ignores_is_refused_unless_it_is_loose_or_in_force(node: Node) -> None:
+@pytest.mark.parametrize("node", [*WITH_MARIADB, *in_faults("mysql-8.4")], indirect=True)
+def test_hadbs_own_settings_ordinary_spellings_and_rounding_to_blocks_pass(node: Node) -> None:
+    defaults = yaml.safe_load((REPO / "hadb/parameters/defaults.yaml").read_text())["database"]["settings"]
+    done = _configured(node, **defaults | ORDINARY)
+    assert done["result"], done["comment"]
+
+
+def test_a_setting_in_force_that_the_server_ignores_stops_only_a_change(node: Node) -> None:
     if node.flavour == "mysql":
         pytest.skip("MySQL does not know the settings that it has removed")
-    assert "`loose-innodb_thread_concurrency`" in _configured(node, innodb_thread_concurrency=4)["comment"]
-    assert _configured(node, **{"loose-innodb_thread_concurrency": 4})["result"]
-    in_force = {"innodb_thread_concurrency": 4, "slow_query_log": "yes"}
-    node.configure(small(node.flavour, **in_force))
-    assert _configured(node, **in_force, wait_timeout=60)["result"]
+    in_force = {"innodb_thread_concurrency": 4}
+    node.configure(small(node.flavour, **in_force) | {"port": 13306})
+    wanted = small(node.flavour, **in_force) | {"port": 13306}
+    assert node.state("dbnode.configured", name=FILE, **wanted)["result"]
+    assert (
+        "'innodb-thread-concurrency' was removed" in _configured(node, **in_force, wait_timeout=60)["comment"]
+    )
+
+
+@pytest.mark.parametrize("node", [*WITH_MARIADB, *in_faults("mysql-8.4")], indirect=True)
+def test_the_server_has_the_files_for_what_hadb_says_would_fit(node: Node) -> None:
+    def taken(settings: dict[str, str]) -> dict[str, str]:
+        node.configure(small(node.flavour, **settings))
+        limited = ["prlimit", "--nofile=6000", "setpriv", "--bounding-set=-sys_resource"]
+        listed = db_heeded.listed(node.run([*limited, *db_trial.listing("/usr/sbin/mysqld", FILE)]).stdout)
+        return {name: listed[name] for name in settings}
+
+    for wanted in ({"max_connections": "4096", "table_open_cache": "40000"}, {"max_connections": "9000"}):
+        (fault,) = db_open_files.faults(wanted, node.flavour, {}, 6000)
+        fitting = wanted | dict(re.findall(r"`(\w+): (\d+)`", fault))
+        assert taken(wanted) != wanted and taken(fitting) == fitting
 
 
 def test_galeras_settings_are_tried_like_any_other(node: Node) -> None:
@@ -107,11 +185,11 @@ def test_galeras_settings_are_tried_like_any_other(node: Node) -> None:
 def test_a_secret_setting_reaches_the_server_and_nobody_else(node: Node) -> None:
     secret, file = "canary#4711", node.work / "etc/my.cnf"
     node.pillar = {
-        "hadb": {"database": {"settings": {"loose-some_token": secret, "no_such_token": secret * 90}}}
+        "hadb": {"database": {"settings": {"loose-some.token": secret, "no_such_token": secret * 90}}}
     }
-    hidden = {"loose-some_token": "(hidden)"}
+    hidden = {"loose-some.token": "(hidden)"}
     told = [_configured(node, test, **hidden) for test in (True, False)]
-    assert told[1]["result"] and f'loose_some_token = "{secret}"' in file.read_text()
+    assert told[1]["result"] and f'loose_some.token = "{secret}"' in file.read_text()
     assert node.run(["runuser", "-u", "nobody", "--", "cat", FILE], check=False).returncode
     assert secret in node.run(["runuser", "-u", "mysql", "--", "cat", FILE]).stdout
     told += [_configured(node, no_such_token="(hidden)"), _configured(node)]

@@ -17,6 +17,7 @@ from hadb_core.database import (
     db_fitness,
     db_memory,
     db_node,
+    db_open_files,
     db_paths,
     db_settings,
 )
@@ -189,6 +190,17 @@ def root_account(node: Node) -> Iterator[Finding]:
     except CommandFailed:
         # The probes report a server that is silent, or has no connection left.
         return
+
+
+def file_limit(node: Node) -> Iterator[Finding]:
+    """The running server has got the open files that its settings need."""
+    socket = node.database["socket"]
+    # The probes report a server that is silent or has no connection left, and `root_account` one that refuses root.
+    with contextlib.suppress(CommandFailed, db_client.RootRefused):
+        for in_force in (
+            db_client.query(node.run_all, db_open_files.IN_FORCE, socket) if Path(socket).exists() else ()
+        ):
+            yield from db_open_files.lacking(_settings(node), node.database["flavour"], in_force)
 
 
 def buffer_pool(node: Node) -> Iterator[Finding]:

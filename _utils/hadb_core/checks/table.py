@@ -118,6 +118,7 @@ CHECKS = (
     Check("overloaded", WARNING, ACTIVE, By.PROBES),
     Check("read-only", WARNING, ACTIVE, By.PROBES),
     Check("server-refuses", WARNING, ACTIVE, By.PROBES),
+    Check("open-files-low", WARNING, ACTIVE, 300, server.file_limit),
     Check("root-unusable", WARNING, ACTIVE, 120, server.root_account),
     Check("upgrade-due", WARNING, ACTIVE, By.PROBES),
     Check("off-volume", WARNING, ACTIVE, By.PROBES),

@@ -147,12 +147,17 @@ def effective(server: Server) -> dict[str, str | None]:
             said = "\n".join(dict.fromkeys(f"{chosen[name]}\n{said}".split("\n")))
         chosen[loose + name] = said
     connections = int(chosen.get("max_connections", "0") or 0)
-    chosen.setdefault("open_files_limit", str(max(LEAST_FILES, FILES_PER_CONNECTION * connections)))
+    chosen.setdefault("open_files_limit", str(default_file_limit(connections)))
     # A site's innodb_io_capacity_max may be lower.
     if server.flavour == "mariadb" and not any("innodb_io_capacity" in name for name in chosen):
         chosen["innodb_io_capacity"] = str(_IO_CAPACITY)
     chosen.update({name: value for name, (value, _) in db_settings.DURABLE.items()})
     return chosen
+
+
+def default_file_limit(connections: int) -> int:
+    """Return the ``open_files_limit`` that hadb writes where the pillar has none."""
+    return max(LEAST_FILES, FILES_PER_CONNECTION * connections)
 
 
 def parse(text: str) -> dict[str, str]:

@@ -46,6 +46,7 @@ _FOR_A_TRIAL_OF: Mapping[str, tuple[str, ...]] = {
         "--innodb-undo-tablespaces=0",
         "--aria-pagecache-buffer-size=8M",
         "--query-cache-size=0",
+        "--max-statement-time=0",
     ),
     "mysql": (
         "--innodb-redo-log-capacity=8M",
@@ -61,17 +62,13 @@ _OF_THE_TRIAL = re.compile(
     r"|innodb_(buffer_pool_(size\w*|chunk_size|instances|load_at_startup)|adaptive_hash_index_cells|log_(buffer_size|file_size)|redo_log_capacity|data_file_path|undo_tablespaces)"
     r"|innodb_\w+_(buffering|write_through|threads|cleaners|pages|mmap)|aria_pagecache_buffer_size|query_cache_(size|type)|\w+_auto_generate_\w+"
     r"|auto_generate_certs|(have_)?(open)?ssl(_\w+)?|\w*(file|dir|path|basename|index|priv)|log_bin|sql_log_bin|relay_log|gtid_\w+"
-    r"|server_uu?id|report_port|time_zone|event_scheduler|open_files_limit|basedir|mysqlx\w*|wsrep_\w+"
+    r"|server_uu?id|report_port|time_zone|event_scheduler|max_statement_time|open_files_limit|basedir|mysqlx\w*|wsrep_\w+"
 )
 # With a time, or before the log is open: "2026-12-19 18:30:46 0 [ERROR] mariadbd: ...", "/usr/sbin/mysqld: ...".
 _ERROR = re.compile(
     r"(?:.*\[ERROR\]\s+(?:\[MY-\d+\] \[\w+\] )?(?:Buffered error: )?(?:\S*(?:mariadbd|mysqld|hadb-trial): )?"
     r"|\S*(?:mariadbd|mysqld|hadb-trial): |(?=SSL error))(.*)"
 )
-# Warnings of a server that goes on with another value than the file's, or with none.
-_NO_SWITCH = re.compile(r"option '([\w-]+)': boolean value '.*' was(?:n't| not) recognized")
-_ADJUSTED = re.compile(r"option '([\w-]+)': (?:(?:un)?signed )?value \S+ adjusted to (-?\d+(?:\.\d+)?)")
-_REMOVED = re.compile(r"'([\w-]+)' was removed\. It does nothing now")
 # What follows from the first error, or from the trial itself.
 _CONSEQUENCES = ("Aborting", "Event Scheduler will not function", "Data Dictionary initialization failed")
 
@@ -118,7 +115,12 @@ def tells(variable: str) -> bool:
 def dump(flavour: str, file: str) -> str:
     """Return the statement by which a trial server writes its variables for :func:`variables`."""
     table = "performance_schema" if flavour == "mysql" else "information_schema"
-    return f"SELECT LOWER(VARIABLE_NAME), HEX(COALESCE(VARIABLE_VALUE, '')) FROM {table}.global_variables INTO OUTFILE '{file}';\n"
+    # The site's settings could make the statement fail, and the server would then not come to its SHUTDOWN.
+    return (
+        "SET SESSION sql_mode = 0, sql_big_selects = 1, sql_select_limit = 100000;\n"
+        f"SELECT LOWER(VARIABLE_NAME), HEX(COALESCE(VARIABLE_VALUE, '')) FROM {table}.global_variables "
+        f"INTO OUTFILE '{file}';\n"
+    )
 
 
 def variables(dumped: str) -> dict[str, str]:
@@ -129,10 +131,14 @@ def variables(dumped: str) -> dict[str, str]:
 
 def question(flavour: str, program: str, file: str) -> list[str]:
     """Return the command line that asks a server whether it understands an option file."""
-    asked = (
-        ["--validate-config", "--log-error-verbosity=2"] if flavour == "mysql" else ["--help", "--verbose"]
-    )
-    return [program, f"--defaults-file={file}", *asked]
+    if flavour == "mysql":
+        return [program, f"--defaults-file={file}", "--validate-config", "--log-error-verbosity=2"]
+    return listing(program, file)
+
+
+def listing(program: str, file: str) -> list[str]:
+    """Return the command line that lists the value of each option, as a server has read it from an option file."""
+    return [program, f"--defaults-file={file}", "--help", "--verbose"]
 
 
 def start(flavour: str, program: str, file: str, init_file: str, config: str) -> list[str]:
@@ -164,28 +170,9 @@ def mutters(output: str) -> bool:
     return bool(re.search(r"\[ERROR\].*(?:Unknown suffix|Error while setting value)", output))
 
 
-def overruled(output: str, settings: Mapping[str, str], keys: Mapping[str, str]) -> list[str]:
-    """Return a fault for each of the settings whose value a server has said that it ignores or replaces.
-
-    settings, keys
-        As for :func:`complaint` and :func:`sentence`.
-    """
-    found = {}
-    for line in output.splitlines():
-        said = _NO_SWITCH.search(line) or _ADJUSTED.search(line) or _REMOVED.search(line)
-        name = said[1].replace("-", "_") if said else ""
-        if not said or name not in settings or name not in keys:
-            continue
-        key, value = keys[name], secret_values.shown(name, settings[name])
-        if said.re is _NO_SWITCH:
-            found[key] = f"the server takes {value!r} for OFF; write `{key}: true` or `{key}: false`"
-        elif said.re is _ADJUSTED:
-            found[key] = f"the server takes {said[2]} instead of {value!r}; write `{key}: {said[2]}`"
-        elif not db_settings.is_loose(key):
-            found[key] = (
-                f"this version of the server ignores the setting; remove it, or rename it to `loose-{key}`"
-            )
-    return [f"{db_settings.WHERE}:{key}: {fault}" for key, fault in found.items()]
+def innodb_warns(output: str) -> bool:
+    """Return whether MySQL's InnoDB has warned of one of its settings."""
+    return bool(re.search(r"\[Warning\] \S+ \[InnoDB\] .*innodb[_-]\w", output))
 
 
 def complaint(output: str, settings: Mapping[str, str]) -> tuple[str, str]:

@@ -14,21 +14,24 @@ import pwd
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
 from typing import Any
 
-from hadb_core import files, untrusted
+from hadb_core import VERSION, files, untrusted
 from hadb_core.database import (
     db_config,
     db_fixed,
+    db_heeded,
     db_memory,
+    db_open_files,
     db_paths,
     db_server,
     db_tls,
     db_trial,
 )
-from hadb_core.effects import db_client, places, server_paths
+from hadb_core.effects import db_client, file_limit, places, server_paths
 from hadb_core.errors import CommandFailed, Refused, Unreadable
-from hadb_core.process import RunAll, run, without
+from hadb_core.process import Result, RunAll, run, without
 
 MEMORY = "/proc/meminfo"
 # What the server has accepted since the boot: to ask it takes longer than any other state of a converged node.
@@ -48,8 +51,9 @@ def faults(
     *,
     start: bool = False,
     knows_zones: bool = True,
+    strict: bool = False,
 ) -> list[str]:
-    """Return why a server would not start with an option file, or not heed a new value; see ``server_trial.faults``.
+    """Return why a server would not start with an option file; see ``server_trial.faults``.
 
     keys
         The pillar's spelling of each setting.
@@ -71,29 +75,24 @@ def faults(
         ]
     if not knows_zones:
         found.append(("default_time_zone", db_trial.NO_ZONES))
+    short = _too_few_files(run_all, chosen, flavour, keys) if strict else []
     mark = _mark(text, program)
     if not start and files.read(_ACCEPTED) == mark:
-        return _sentences(found, chosen, keys)
+        return _sentences(found, chosen, keys) + short
     with _trial(text, flavour, program, volume) as (directory, program, tried):
-        warnings: list[str] = []
-        told = _complaints(
-            tried, keys, lambda config: _ask(run_all, flavour, program, directory, config, warnings)
-        )
+        server = _Server(run_all, flavour, program, directory)
+        told = _complaints(tried, keys, server.ask)
         if start and not told:
-            told = _complaints(
-                tried, keys, lambda config: _start(run_all, flavour, program, directory, config)
-            )
-    # What the server has run with so far must not make a node unfit, nor stop the upgrade of its packages.
-    new = {name: value for name, value in chosen.items() if old.get(name) != value}
-    overruled = db_trial.overruled("\n".join(warnings), new, keys)
-    if not told and not overruled:
+            told = _complaints(tried, keys, server.start)
+    unheeded = server.unheeded(chosen, keys)
+    if not told and not unheeded:
         files.replace(_ACCEPTED, mark)
-    return _sentences(found + told, chosen, keys) + overruled
+    return _sentences(found + told, chosen, keys) + short + (unheeded if strict else [])
 
 
-def too_large(chosen: dict[str, str], keys: dict[str, str]) -> list[str]:
-    """Return the one fault that shows without a server: its buffers do not fit into the memory."""
-    return _sentences(_too_large(chosen), chosen, keys)
+def too_large(run_all: RunAll, chosen: dict[str, str], flavour: str, keys: dict[str, str]) -> list[str]:
+    """Return the faults that show without a server: it needs more memory or more open files than the node has."""
+    return _sentences(_too_large(chosen), chosen, keys) + _too_few_files(run_all, chosen, flavour, keys)
 
 
 def variables(run_all: RunAll, document: dict[str, Any]) -> dict[str, str]:
@@ -106,16 +105,15 @@ def variables(run_all: RunAll, document: dict[str, Any]) -> dict[str, str]:
         program,
         tried,
     ):
-        file = f"{directory}/variables"
-        tried = f"{db_trial.without(tried, 'secure_file_priv')}secure_file_priv = {directory}\n"
-        if said := _start(run_all, flavour, program, directory, tried, db_trial.dump(flavour, file)):
+        server = _Server(run_all, flavour, program, directory, always_reports=True)
+        if said := server.start(tried):
             raise Refused(
                 f"a trial server does not start: {db_trial.complaint(said, {})[1]}",
                 "correct hadb:database:settings",
             )
-        if not (found := db_trial.variables(untrusted.text(file))):
+        if not server.variables:
             raise Unreadable("the trial server", "it started, but did not report its variables")
-        return found
+        return server.variables
 
 
 @contextlib.contextmanager
@@ -143,14 +141,20 @@ def _sentences(found: list[tuple[str, str]], chosen: dict[str, str], keys: dict[
 
 
 def _mark(text: str, program: str) -> str:
-    """Return what the server's answer depends on: the file, the program, and whatever else packages have brought."""
+    """Return what the verdict depends on: hadb, the file, the program, and whatever else packages have brought."""
     stats = [pathlib.Path(one).stat() for one in (program, PACKAGES) if pathlib.Path(one).exists()]
-    return hashlib.sha256(repr((text, [(one.st_ino, one.st_mtime_ns) for one in stats])).encode()).hexdigest()
+    inputs = VERSION, text, [(one.st_ino, one.st_mtime_ns) for one in stats]
+    return hashlib.sha256(repr(inputs).encode()).hexdigest()
 
 
 def _too_large(chosen: dict[str, str]) -> list[tuple[str, str]]:
     lacking = db_memory.lacking(chosen, db_memory.total(files.text(MEMORY)))
     return [(db_memory.largest(chosen), lacking)] if lacking else []
+
+
+def _too_few_files(run_all: RunAll, chosen: dict[str, str], flavour: str, keys: dict[str, str]) -> list[str]:
+    granted = file_limit.granted(run_all, db_open_files.needed(chosen, flavour))
+    return db_open_files.faults(chosen, flavour, keys, granted)
 
 
 def _complaints(config: str, keys: dict[str, str], said: Callable[[str], str]) -> list[tuple[str, str]]:
@@ -166,48 +170,78 @@ def _complaints(config: str, keys: dict[str, str], said: Callable[[str], str]) -
     return found
 
 
-def _ask(
-    run_all: RunAll, flavour: str, program: str, directory: str, config: str, warnings: list[str]
-) -> str:
-    """Return why a server refuses an option file; what one says that accepts it is added to ``warnings``."""
-    argv = db_trial.question(flavour, program, _file(directory, config))
-    refusal, said = _said(run_all, argv, db_trial.SECONDS_TO_ANSWER, config)
-    warnings.append(said)
-    return refusal
+@dataclass
+class _Server:
+    """The server of one trial, and what it has told of the last option file that it accepted.
 
+    always_reports
+        Whether the variables are worth a second start, which MySQL needs for them.
+    """
 
-def _start(run_all: RunAll, flavour: str, program: str, directory: str, config: str, sql: str = "") -> str:
-    file = _file(directory, config)
-    data = pathlib.Path(directory, "data")
-    shutil.rmtree(data, ignore_errors=True)
-    data.mkdir(mode=0o700)
-    account = pwd.getpwnam(db_config.of_server(config).get("user", "mysql"))
-    os.chown(data, account.pw_uid, account.pw_gid)
-    init_file = pathlib.Path(directory, "init.sql")
-    files.replace(init_file, f"{sql}SHUTDOWN;\n")
-    argv = db_trial.start(flavour, program, file, str(init_file), config)
-    said, _ = _said(run_all, argv, db_trial.SECONDS_TO_START + 30, config)
-    if flavour == "mysql" and sql and not said:
-        # It has only made its instance.
-        return _said(
-            run_all, [*argv[:-1], f"--init-file={init_file}"], db_trial.SECONDS_TO_START + 30, config
-        )[0]
-    return said
+    run_all: RunAll
+    flavour: str
+    program: str
+    directory: str
+    always_reports: bool = False
+    warnings: str = ""
+    options: dict[str, str] = field(default_factory=dict)
+    variables: dict[str, str] = field(default_factory=dict)
 
+    def ask(self, config: str) -> str:
+        """Return why the server refuses an option file, ``""`` if it understands it."""
+        file, seconds = _file(self.directory, config), db_trial.SECONDS_TO_ANSWER
+        refusal, said = self._run(db_trial.question(self.flavour, self.program, file), seconds, config)
+        self.warnings = said.err
+        if self.flavour == "mysql" and not refusal:
+            said = self._run(db_trial.listing(self.program, file), seconds, config)[1]
+        self.options = db_heeded.listed(said.out)
+        return refusal
 
-def _said(run_all: RunAll, argv: list[str], seconds: int, config: str) -> tuple[str, str]:
-    """Return what a server printed that did not start, and what one printed that did; one of them is ``""``."""
-    secrets = db_config.secrets(config)
-    try:
-        done = run(run_all, argv, timeout=seconds, hide=secrets)
-    except CommandFailed as error:
-        output = f"{error.out}\n{error.err}"
-        # Out of time, killed, no such program: nothing is known of the file.
-        if not db_trial.complaint(output, {})[1]:
-            raise
-        return output, ""
-    said = without(done.err, secrets)
-    return (said, "") if db_trial.mutters(said) else ("", said)
+    def start(self, config: str) -> str:
+        """Return why the server does not start with an option file, ``""`` if it does."""
+        config = f"{db_trial.without(config, 'secure_file_priv')}secure_file_priv = {self.directory}\n"
+        data, init_file, dump = (
+            pathlib.Path(self.directory, name) for name in ("data", "init.sql", "variables")
+        )
+        shutil.rmtree(data, ignore_errors=True)
+        data.mkdir(mode=0o700)
+        account = pwd.getpwnam(db_config.of_server(config).get("user", "mysql"))
+        os.chown(data, account.pw_uid, account.pw_gid)
+        files.replace(init_file, f"{db_trial.dump(self.flavour, str(dump))}SHUTDOWN;\n")
+        argv = db_trial.start(
+            self.flavour, self.program, _file(self.directory, config), str(init_file), config
+        )
+        seconds = db_trial.SECONDS_TO_START + 30
+        refusal, said = self._run(argv, seconds, config)
+        # So far MySQL has only made its instance. Its InnoDB warns where it has changed a value.
+        if (
+            self.flavour == "mysql"
+            and not refusal
+            and (self.always_reports or db_trial.innodb_warns(said.err))
+        ):
+            refusal = self._run([*argv[:-1], f"--init-file={init_file}"], seconds, config)[0]
+        self.variables = db_trial.variables(untrusted.text(dump))
+        return refusal
+
+    def unheeded(self, chosen: dict[str, str], keys: dict[str, str]) -> list[str]:
+        """Return a fault for each setting that the server has ignored, or replaced by another value."""
+        started = {name: value for name, value in self.variables.items() if db_trial.tells(name)}
+        found = db_heeded.replaced(self.options | started, chosen, keys, self.flavour)
+        return list((found | db_heeded.warned(self.warnings, self.options, chosen, keys)).values())
+
+    def _run(self, argv: list[str], seconds: int, config: str) -> tuple[str, Result]:
+        """Return what a server printed that did not start, and what one printed that did; one of them is empty."""
+        secrets, nothing = db_config.secrets(config), Result(0, "", "")
+        try:
+            done = run(self.run_all, argv, timeout=seconds, hide=secrets)
+        except CommandFailed as error:
+            output = f"{error.out}\n{error.err}"
+            # Out of time, killed, no such program: nothing is known of the file.
+            if not db_trial.complaint(output, {})[1]:
+                raise
+            return output, nothing
+        said = without(done.err, secrets)
+        return (said, nothing) if db_trial.mutters(said) else ("", done._replace(err=said))
 
 
 def _file(directory: str, config: str) -> str:

@@ -30,10 +30,9 @@ def faults(
     start: bool = True,
     path: str = server.CONFIG,
     mount_point: str = "",
+    strict: bool = True,
 ) -> list[str]:
     """Return why a server would not start with the option file ``text``. Raises NotReady where none is installed.
-
-    A value that the server would ignore or replace counts too, unless the option file that is there has it already.
 
     settings
         ``hadb:database:settings``, so that a sentence can name the line of the pillar.
@@ -44,6 +43,8 @@ def faults(
         The option file that is there: a named time zone that it has already is not looked up again.
     mount_point
         Of the volume; default: the directory above the data directory.
+    strict
+        A setting that the server would ignore, replace or lack the open files for is a fault too.
     """
     return option_trial.faults(
         host.run_all,
@@ -54,6 +55,7 @@ def faults(
         path,
         mount_point,
         start=start,
+        strict=strict,
         knows_zones=not start or _zone_is_known(host, db_config.of_server(text), path),
     )
 
@@ -67,7 +69,7 @@ def variables(host: Host, document: Document) -> dict[str, str]:
 def of_pillar(host: Host, document: Document) -> list[str]:
     """Return the :func:`faults` of the option file that the pillar describes, before any file is written.
 
-    Only the memory is compared where no server is installed yet, or AppArmor lacks the rules of the next run.
+    Only memory and open files are compared where no server is installed yet, or AppArmor lacks the next run's rules.
     """
     database = document["database"]
     flavour, binary, path = database["flavour"], database["binary"], database["config_file"]
@@ -86,7 +88,9 @@ def of_pillar(host: Host, document: Document) -> list[str]:
                 path=path,
                 mount_point=document["storage"]["filesystem"]["mount_point"],
             )
-    return option_trial.too_large(options, db_config.keys(flavour, database["settings"]))
+    return option_trial.too_large(
+        host.run_all, options, flavour, db_config.keys(flavour, database["settings"])
+    )
 
 
 def _zone_is_known(host: Host, options: Mapping[str, str], path: str) -> bool:

@@ -369,6 +369,11 @@ def upgrade_collation(host):
     host.answers["CHARACTER_SET_COLLATIONS"] = "\n".join(map(json.dumps, rows))
 
 
+def lack_files(host):
+    in_force = {"open_files_limit": 1024, "max_connections": 594, "table_open_cache": 200}
+    host.answers["@@open_files_limit"] = json.dumps(in_force)
+
+
 def replace_root(host):
     host.answers["'kind', 'account'"] = host.answers["'kind', 'account'"].replace("unix_socket", "ed25519")
 
@@ -465,6 +470,7 @@ HARMS = (
     Harm("certificate-expiring", "expires in 4 days", with_certificate(days=5)),
     Harm("certificate-expired", "so clients that verify it fail", with_certificate(days=-1)),
     Harm("directory-taken", "log belongs to", take_directory),
+    Harm("open-files-low", "may open 1024 files, and its settings need 8126", lack_files),
     Harm("root-unusable", "cannot log in by its socket", replace_root),
     Harm("collation", "new ones get utf8mb3_uca1400_ai_ci", upgrade_collation),
     Harm("buffer-pool-small", "the tables have 900 MiB", outgrow),

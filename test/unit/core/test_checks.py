@@ -325,7 +325,7 @@ def test_an_idle_node_starts_few_programs(monkeypatch, tmp_path, is_active):
     host.watch(300)
     programs = [argv[0].rpartition("/")[2] for argv in host.ran if argv[0] != "attrd_updater"]
     expected = (
-        {"vgs": 1, "multipathd": 10, "mariadb": 4}
+        {"vgs": 1, "multipathd": 10, "mariadb": 5}
         if is_active
         else {"vgs": 10, "multipathd": 10, "corosync-cmapctl": 10}
     )
