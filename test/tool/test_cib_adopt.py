@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import tempfile
 from pathlib import Path
@@ -14,6 +15,7 @@ from cib_document import document
 from cib_host import with_pacemaker
 
 from hadb_core.adoption import of_volume
+from hadb_core.errors import Refused
 from hadb_core.ops import cib, cib_adoption
 from hadb_core.pacemaker.cib_wanted import wanted
 from support import load
@@ -52,6 +54,25 @@ def _change_to_system_id(cluster: Cluster, module: Any) -> None:
     assert module.settled(120)["settled"]
 
 
+def _rehearse_with_a_preference(cluster: Cluster, other: str) -> None:
+    """Only its own stickiness, which an adoption replaces, keeps the database from the other node."""
+    tool = cluster.run_all("db1")
+    sticky = ["crm_resource", "--resource", "db-mysql-p", "--meta", "--set-parameter", "resource-stickiness"]
+    assert tool([*sticky, "--parameter-value", "INFINITY"])["retcode"] == 0
+    for score, outcome in (
+        (10, contextlib.nullcontext()),
+        (900000, pytest.raises(Refused, match="would move")),
+    ):
+        prefers = f'<rsc_location id="prefers" rsc="lvm-fs-ip-mysql-g" node="{other}" score="{score}"/>'
+        done = tool(
+            ["cibadmin", "--modify", "--allow-create", "--scope=constraints", "--xml-pipe"], stdin=prefers
+        )
+        assert done["retcode"] == 0, done
+        with outcome:
+            cib_adoption.rehearse(with_pacemaker(tool), document())
+    assert tool(["cibadmin", "--delete", "--xpath", "//rsc_location[@id='prefers']"])["retcode"] == 0
+
+
 @pytest.mark.parametrize("suite", AFFORDED)
 def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
     suite: str, monkeypatch: pytest.MonkeyPatch
@@ -71,6 +92,7 @@ def test_a_hand_built_cluster_becomes_hadbs_and_nothing_stops(
         where = module.where("db-mysql-p")
         on, other = cluster.run_all(where), {"db1": "db2", "db2": "db1"}[where]
         _change_to_system_id(cluster, module)
+        _rehearse_with_a_preference(cluster, other)
         assert (
             tool(["crm_resource", "--ban", "--resource", "lvm-fs-ip-mysql-g", "--node", other])["retcode"]
             == 0

@@ -204,3 +204,14 @@ def test_the_steps_that_an_adoption_prints_give_a_group_this_hosts_system_id(dis
         disk.tool("sh", "-c", command)
     assert existing_cluster.volume_guards(disk.host, "db-vg") == of_volume.Guards(HOST)
     assert existing_cluster.volume_guards(disk.host, "db") is None
+
+
+def test_an_adoption_sees_the_lock_manager_of_a_group_that_lvm_hides(disk: Disk) -> None:
+    metadata = disk.directory / "metadata"
+    disk.tool("vgcreate", "--systemid", "", "db-vg", disk.device)
+    disk.tool("vgcfgbackup", "--file", str(metadata), "db-vg")
+    # Without a running lock manager, LVM makes no such group.
+    shared = 'lock_type = "dlm"\nlock_args = "1.0.0:cloud"\nextent_size'
+    metadata.write_text(metadata.read_text().replace("extent_size", shared, 1))
+    disk.tool("vgcfgrestore", "--yes", "--file", str(metadata), "db-vg")
+    assert existing_cluster.volume_guards(disk.host, "db-vg") == of_volume.Guards(lock_type="dlm")

@@ -72,21 +72,23 @@ def rehearse(host: Host, document: Document) -> None:
     """Raise Refused where :func:`adopt` would fail after it has removed the old resources. Changes nothing."""
     root, wanted = cluster.cib(host.run_all), cib_wanted.wanted(document)
     old = predecessor(root, wanted)
-    cib_write.check_first(host, document, _without(root, old))
-    service = [name for name, successor in old.successors.items() if successor in wanted.service()]
+    new = cib_write.checked_first(host, document, old.taken_from(root))
+    primitives = (one.get("id", "") for top in old.objects for one in top.iter("primitive"))
+    service = [name for name in primitives if old.successors.get(name) in wanted.service()]
     if scattered := _scattered(host, service):
         raise Refused(
             f"the database's resources do not all run on one node: {scattered}",
             "bring them together first; `crm_mon -1rf` shows what holds them",
         )
-
-
-def _without(root: ET.Element, old: Predecessor) -> ET.Element:
-    """Return the CIB as it is once the old resources have been removed and forgotten."""
-    rest = old.taken_from(root)
-    for node in rest.iterfind("status/node_state"):
-        node[:] = [one for one in node if one.tag != "lrm"]
-    return rest
+    home = cib.status(host)["resources"][service[0]]["node"]
+    actions = cluster.simulated(host.run_all, old.succeeded(new, home, wanted.service()))
+    # The made-up history has no digests, so restarts in place mean nothing.
+    if any(one.target in wanted.service() and (one.to or one.node) != home for one in actions):
+        raise Refused(
+            f"with hadb's configuration Pacemaker would move the database away from {home}",
+            "remove the constraint that prefers the other node (`crm configure show type:location`), "
+            "or raise hadb:pacemaker:stickiness",
+        )
 
 
 def begin_adoption(host: Host, document: Document) -> None:

@@ -100,14 +100,16 @@ def apply(host: Host, document: Document, allow_restart: bool = False) -> Sequen
     )
 
 
-def check_first(host: Host, document: Document, old: ET.Element) -> None:
-    """Raise Refused where :func:`apply` would refuse to add hadb's configuration to a CIB that has none of it.
+def checked_first(host: Host, document: Document, old: ET.Element) -> ET.Element:
+    """Return a CIB that has none of hadb's configuration with it, or raise Refused as :func:`apply` would.
 
     The agents need not be installed yet, and what Pacemaker would then do is not judged.
     """
     wanted = cib_wanted.wanted(document)
     cib_guard.refuse_unready(cib.status(host), wanted.nodes, first=True)
-    _verify(host, cib_merge.merge(old, wanted), hide=secrets(old))
+    new = cib_merge.merge(old, wanted)
+    _verify(host, new, hide=secrets(old))
+    return new
 
 
 def _stopped_by(actions: Iterable[Action]) -> set[str]:

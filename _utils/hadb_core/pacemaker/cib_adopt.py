@@ -48,12 +48,46 @@ class Predecessor:
         return [label(item) for item in self.objects if item not in self.bound]
 
     def taken_from(self, root: ET.Element) -> ET.Element:
-        """Return a copy of a CIB without the objects."""
+        """Return a copy of a CIB without the objects, and without the history of their resources."""
         rest = copy.deepcopy(root)
         going = {(one.tag, one.get("id")) for one in self.objects}
         for section in rest.iterfind("configuration/*"):
             section[:] = [one for one in section if (one.tag, one.get("id")) not in going]
+        gone = {one.get("id") for top in self.objects for one in top.iter("primitive")}
+        for history in rest.iterfind("status/node_state/lrm/lrm_resources"):
+            history[:] = [one for one in history if one.get("id") not in gone]
         return rest
+
+    def succeeded(self, root: ET.Element, node: str, running: Collection[str]) -> ET.Element:
+        """Return a copy of hadb's CIB with the constraints that stay, and these resources found running on a node."""
+        new = copy.deepcopy(root)
+        for constraints in new.iterfind("configuration/constraints"):
+            constraints.extend(self.rebound)
+        for history in new.iterfind(f"status/node_state[@uname='{node}']/lrm/lrm_resources"):
+            history.extend([_found_running(one) for one in new.iter("primitive") if one.get("id") in running])
+        return new
+
+
+def _found_running(primitive: ET.Element) -> ET.Element:
+    """Return the history of a resource that a probe has found running."""
+    name, key = primitive.get("id", ""), "0:0:0:00000000-0000-0000-0000-000000000000"
+    agent = {word: value for word, value in primitive.attrib.items() if word in ("class", "provider", "type")}
+    history = ET.Element("lrm_resource", {"id": name, **agent})
+    probe = {
+        "id": f"{name}_last_0",
+        "operation_key": f"{name}_monitor_0",
+        "operation": "monitor",
+        "interval": "0",
+    }
+    result = {
+        "call-id": "1",
+        "rc-code": "0",
+        "op-status": "0",
+        "transition-key": key,
+        "transition-magic": f"0:0;{key}",
+    }
+    ET.SubElement(history, "lrm_rsc_op", {**probe, **result})
+    return history
 
 
 def predecessor(root: ET.Element, wanted: Wanted) -> Predecessor:
