@@ -177,7 +177,8 @@ def test_the_remedy_for_nftables_works(pair):
     ("start", "reload", "begins"),
     [
         (
-            "firewalld && firewall-cmd --permanent --zone=internal --add-interface=vec2 && firewall-cmd --reload",
+            "firewall-offline-cmd --zone=internal --add-interface=vec2 && firewalld && "
+            "until firewall-cmd --state; do sleep 1; done",
             "firewall-cmd --reload",
             "firewall-cmd --permanent --add-port=3306/tcp",
         ),
