@@ -113,18 +113,3 @@ def ping(node: str) -> int:
         salt db1 sbd.ping db2
     """
     return sbd.ping(host(globals()), node)
-
-
-def stall(confirm: str = "") -> None:
-    """Internal. Suspend sbd, so that the watchdog **resets this node**; for ``hadb.drill``.
-
-    confirm
-        This node's name.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db2 sbd.stall confirm=db2
-    """
-    sbd.stall(host(globals()), confirm)

@@ -22,6 +22,7 @@ import hadb_watch
 from hadb_core import arguments, resources
 from hadb_core.checks import listing, table
 from hadb_core.database import db_binlog
+from hadb_core.drill import record, steps
 from hadb_core.errors import MasterDown
 from hadb_core.findings import (
     DOWN,
@@ -133,7 +134,8 @@ def status(cluster: str | None = None) -> dict[str, Any]:
     Nagios. ``hadb-status`` on a node prints the same line without the master.
 
     ``waits_for`` lists why the cluster is not healthy, root causes first, each with its fix. ``findings``
-    has all that is wrong as data: ``code``, ``severity``, ``node``, ``found`` and ``remedy``.
+    has all that is wrong as data: ``code``, ``severity``, ``node``, ``found`` and ``remedy``. ``drill`` says which
+    steps of ``hadb.drill all=True`` have failed, are unproven, or were proven before a change.
 
     CLI Example:
 
@@ -158,7 +160,7 @@ def _status(cluster: str | None) -> dict[str, Any]:
     # Only hadb's own agent leaves a note of when it has switched a node off.
     remembered = ["fenced"] if cib_fencing.gives_head_start(settings) else []
     offsite = ["offsite"] if "offsite" in settings.get("backup", {}) else []
-    facts = master.facts(["cluster", "takeover", *remembered, *offsite], quick=True, upgrades=False)
+    facts = master.facts(["cluster", "takeover", "drill", *remembered, *offsite], quick=True, upgrades=False)
     views = {
         node: known["cluster"]
         for node, known in facts.items()
@@ -201,6 +203,7 @@ def _status(cluster: str | None) -> dict[str, Any]:
             for device in cib_devices.names(settings, node)
         },
         "fencing_proven": rehearsal.proven(facts, datetime.datetime.now().astimezone()),
+        "drill": _drilled(settings, facts),
         "waits_for": waits,
         "failures": standstill.failures(best),
         "holds": holds,
@@ -215,6 +218,18 @@ def _shown_status(found: dict[str, Any], line: str, text: Callable[[], str]) -> 
     code = headline.code(line)
     found = hadb_salt.shown(__opts__, "hadb.status", found, text)
     return _failed(found, code) if code else found
+
+
+def _drilled(settings: Document, facts: Mapping[str, "Facts"]) -> list[str]:
+    """Return which steps of ``hadb.drill all=True`` are not proven. Without both nodes the steps are not known."""
+    sites = {
+        node: site for node, known in facts.items() if (site := known.get("drill")) and not is_error(site)
+    }
+    if len(sites) < len(settings["nodes"]):
+        told = (known.get("drill") for known in facts.values())
+        return [f"unknown: {site['error']}" for site in told if is_error(site)]
+    surveys = {node: site["survey"] for node, site in sites.items()}
+    return record.summary(steps.table(settings, surveys, min(sites)), sites)
 
 
 def _lines(master: hadb_remote.Master, nodes: Mapping[str, str]) -> remote.Answers[str]:

@@ -1,22 +1,22 @@
-"""The failure rehearsed: each node loses its power once."""
+"""Failures rehearsed: the fencing of each node, or all faults that a site is to survive."""
 
 from __future__ import annotations
 
-import time
+import sys
+from collections.abc import Sequence
 from typing import Any
 
-import hadb_interrupts
 import hadb_salt
-from hadb_core import resources, waiting
-from hadb_core.errors import HadbError
-from hadb_core.ops import corosync, facts, moves, readiness, sbd
+from hadb_core.drill import steps as drill_steps
+from hadb_core.drill import verdict
+from hadb_core.drill.steps import Step
+from hadb_core.drill.verdict import FAIL, NOT_TRIED, Result
+from hadb_core.ops import facts
 from hadb_core.orch import rehearsal
-from hadb_pair import BOOTED, Pair, Silent, StillRunning, ended, say
+from hadb_pair import Pair, say
+from hadb_rehearsal import Rehearsal
 
 __virtualname__ = "hadb"
-
-# Seconds until the database runs again after its node lost its power, a long recovery included.
-_SERVED = 900
 
 
 def __virtual__() -> str:
@@ -25,10 +25,15 @@ def __virtual__() -> str:
 
 @hadb_salt.runner_command(lambda: __context__)
 def drill(
-    yes: bool = False, cluster: str | None = None, test: bool = False, force: bool = False
+    yes: bool = False,
+    cluster: str | None = None,
+    test: bool = False,
+    force: bool = False,
+    all: bool = False,
+    steps: str | list[str] | None = None,
 ) -> dict[str, Any]:
     """
-    Fence each node by its BMC, as a real failure would, and report the downtime.
+    Fence each node as a real failure would, or with ``all`` qualify the site: inject each fault that it is to survive.
 
     yes
         Run the drill. Without it, hadb only shows the plan.
@@ -37,111 +42,119 @@ def drill(
     test
         Dry run, even with ``yes``.
     force
-        Fence the active node even if a backup or restore runs there. ``warnings`` names it.
+        Hit the active node even if a backup or restore runs there. ``warnings`` names it.
+    all
+        Try each fencing level, heartbeat cable and SAN path, the client link, a killed and a hung server, and a crash.
+        On a terminal, hadb also asks you to fail over the array's controller and to pull a node's plug.
+    steps
+        Only these steps of ``all``, with commas between them. ``path-db1`` stands for all that begin so.
 
-    hadb fences the passive node first, which clients do not notice. When that node can take over again, hadb
-    fences the active one. The database does not move back. With SBD, each node is also reset by its watchdog
-    while it is passive.
+    Without ``all`` and ``steps``, hadb fences the passive node, and then the active one. With SBD, each node is also
+    reset by its watchdog while it is passive. The database does not move back.
 
-    hadb refuses to begin if the passive node cannot take over, or a backup or restore runs. If you interrupt the
-    drill, the cluster recovers by itself. ``warnings`` reports a BMC that is too slow for ``hadb:fencing:delay``.
+    A client commits numbered rows to the database ``hadb_drill``, which exists only during a step. ``steps`` has for
+    each: the seconds until it was ``noticed``, the ``downtime``, the commits that were ``lost``, who was ``fenced``,
+    and the ``verdict``. Each step begins on a healthy pair, and the first that fails ends the drill. A fault ends by
+    itself, also if you interrupt the drill. ``warnings`` reports a BMC that is too slow for ``hadb:fencing:delay``.
 
     CLI Example:
 
     .. code-block:: bash
 
         salt-run hadb.drill yes=True
+        salt-run hadb.drill all=True
+        salt-run hadb.drill steps=crash,path-db1 yes=True
     """
     pair = Pair(__opts__, cluster)
     pair.require_database()
-    first, second = pair.passive, pair.active
-    pair.refuse_unable(first)
-    pair.refuse_newer_server(first, "finish the upgrade first, see docs/howto/upgrade-debian.md")
-    pair.refuse_to_end((first, second), "fence each node by itself, {} last: docs/howto/test-fencing.md")
+    is_plain = not all and steps is None
+    pair.refuse_unable(pair.passive)
+    pair.refuse_newer_server(pair.passive, "finish the upgrade first, see docs/howto/upgrade-debian.md")
+    pair.refuse_to_end(
+        (pair.passive, pair.active), "fence each node by itself, {} last: docs/howto/test-fencing.md"
+    )
     pair.refuse_during_backup(force)
-    has_sbd = "sbd" in pair.settings["fencing"]
+    site = Rehearsal(pair, is_strict=not is_plain, force=force)
+    plan = drill_steps.fencing_only(pair.settings, pair.active) if is_plain else _plan(site, steps)
     if test or not yes:
-        plan = f"{first} would be fenced, then {second}, from which the database would fail over to {first}"
-        plan += "; while passive, each would also be reset by its watchdog" if has_sbd else ""
-        return {"result": f"{plan}: in a maintenance window, `salt-run hadb.drill yes=True`"}
-    outages, resets, warnings = {}, {}, []
-    for node in (first, second):
-        # The first half takes minutes, in which the night's backup may have begun.
-        if node == second and (work := pair.refuse_during_backup(force)):
-            warnings.append(ended(work))
-        outages[node] = _lost(pair, node)
-        if has_sbd:
-            resets[node] = _reset_by_watchdog(pair, node)
+        chosen = [] if steps is None else [f"steps={','.join(step.name for step in plan)}"]
+        command = pair.command("drill", *chosen, all=all and not chosen, yes=True)
+        return {
+            "result": f"{len(plan)} steps would run, and clients would wait in some: in a maintenance window, {command}",
+            "plan": [verdict.planned(step) for step in plan],
+        }
+    results = []
+    for step in plan:
+        results.append(verdict.untried(step, step.why_not) if step.why_not else site.run(step))
+        say(verdict.line(results[-1]))
+        if results[-1]["verdict"] == FAIL:
+            return _failure(site, plan, results)
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
-        return proofs
-    measured = {node: pair.do(facts.facts, node)(["fenced"]) for node in (first, second)}
-    warnings += rehearsal.too_slow(measured, pair.settings["fencing"]["delay"])
-    return {
-        **({"warnings": warnings} if warnings else {}),
-        "result": f"Drill passed: both nodes were fenced and rejoined; {first} has the database",
-        "outage": outages,
-        **({"sbd": resets} if resets else {}),
+        return {**proofs, "steps": results}
+    return _shown(
+        site, {**(_of_plain(plan, results) if is_plain else {}), "result": _passed(pair, results)}, results
+    )
+
+
+def _plan(site: Rehearsal, names: str | list[str] | None) -> list[Step]:
+    """Whoever names a step that needs an operator is there for it."""
+    surveys = {node: seen["survey"] for node, seen in site.inspections.items()}
+    table = drill_steps.table(site.pair.settings, surveys, site.pair.active)
+    if names is not None:
+        return drill_steps.chosen(table, names)
+    if sys.stderr.isatty():
+        return table
+
+    def unattended(step: Step) -> Step:
+        by_name = site.pair.command("drill", f"steps={step.name}", yes=True)
+        return step._replace(why_not=step.why_not or f"it needs an operator: {by_name}")
+
+    return [unattended(step) if step.needs_operator else step for step in table]
+
+
+def _passed(pair: Pair, results: Sequence[Result]) -> str:
+    untried = [one["step"] for one in results if one["verdict"] == NOT_TRIED]
+    if len(untried) == len(results):
+        return "No step was tried"
+    rest = f"; not tried: {', '.join(untried)}" if untried else ""
+    return f"Drill passed: {len(results) - len(untried)} steps, no commit lost{rest}; {pair.active} has the database"
+
+
+def _of_plain(plan: Sequence[Step], results: Sequence[Result]) -> dict[str, Any]:
+    """Return the figures of a plain drill by node."""
+    both = list(zip(plan, results, strict=True))
+    resets = {
+        step.node: f"reset by its watchdog within {one['noticed']:.0f} s"
+        for step, one in both
+        if step.fault != "fence"
     }
+    outages = {step.node: f"{one['downtime']:.1f} s" for step, one in both if step.fault == "fence"}
+    return {"outage": outages, **({"sbd": resets} if resets else {})}
 
 
-def _unfinished(pair: Pair) -> str:
-    return (
-        f"the node that was fenced starts and rejoins by itself, as {pair.command('status')} shows; "
-        f"{pair.command('drill', yes=True)} begins the drill anew"
+def _failure(site: Rehearsal, plan: Sequence[Step], results: list[Result]) -> dict[str, Any]:
+    left, failed = plan[len(results) - 1 :], results[-1]
+    again = site.pair.command(
+        "drill", f"steps={','.join(step.name for step in left if not step.why_not)}", yes=True
     )
-
-
-def _lost(pair: Pair, node: str) -> str:
-    """Cut a node's power, wait until it could take over again, and return for how long clients were without the database."""
-    survivor = pair.other(node)
-
-    def fail() -> None:
-        pair.do(moves.fence, survivor)(node, confirm=node, by="hadb.drill")
-        pair.do(moves.settled, survivor)(_SERVED, [resources.SERVER])
-
-    hadb_interrupts.leaves(_unfinished(pair))
-    say(f"{survivor} fences {node} ...")
-    try:
-        outage = pair.outage(fail)
-    except StillRunning:
-        raise
-    except Silent as error:
-        raise HadbError(
-            f"{survivor} was to fence {node}, and no result has come from it. What to do: check the machines. "
-            f"Where {survivor} is off, its fence device is mistaken for that of {node}: exchange `hadb:nodes:{survivor}:bmc:address` "
-            f"and `hadb:nodes:{node}:bmc:address`, or what their `fencing` says, power both machines on, then `salt-run hadb.deploy`",
-        ) from error
-    say(f"Downtime: {outage}")
-    pair.wait_able(node, BOOTED)
-    return outage
-
-
-def _reset_by_watchdog(pair: Pair, node: str) -> str:
-    """Prove both halves of SBD on the passive node: it reads its mailbox, and its watchdog fires within ``msgwait``."""
-    survivor = pair.other(node)
-    if pair.do(readiness.takeover, survivor)()["active"] != survivor:
-        raise HadbError(
-            f"the database is not on {survivor}, so the watchdog of {node} was not tried: `salt-run hadb.status`"
-        )
-    msgwait = pair.do(sbd.ping, survivor)(node)
-    say(f"{node} reads its SBD mailbox. Suspending its sbd, so that the watchdog resets it ...")
-    hadb_interrupts.leaves(
-        f"if sbd.stall has run and {node} is not reset within {msgwait} s, its watchdog does not work: "
-        f"`stonith_admin --reboot {node}` on {survivor}. Else {_unfinished(pair)}"
+    error = (
+        f"Drill failed at {failed['step']}: {failed['why']}. What to do: {verdict.remedy(left[0])}. "
+        f"When {site.pair.command('status')} is OK, go on with {again}"
     )
-    pair.do(sbd.stall, node)(confirm=node)
-    began = time.monotonic()
-    for _ in waiting.polls(msgwait, 1):
-        if node not in pair.do(corosync.membership, survivor)()["members"]:
-            break
-    else:
-        pair.do(moves.fence, survivor)(node, confirm=node, by="hadb.drill")
-        raise HadbError(
-            f"the watchdog of {node} has not reset it within {msgwait} s, so SBD cannot be trusted; it was fenced instead. "
-            "What to do: name a watchdog that works under hadb:fencing:sbd:watchdog, or take SBD off (docs/howto/sbd.md)"
-        )
-    seconds = time.monotonic() - began
-    hadb_interrupts.leaves(_unfinished(pair))
-    pair.wait_able(node, BOOTED)
-    return f"reset by its watchdog within {seconds:.0f} s"
+    return hadb_salt.failed(__context__, _shown(site, {"error": error}, results))
+
+
+def _shown(site: Rehearsal, found: dict[str, Any], results: list[Result]) -> dict[str, Any]:
+    pair, warnings = site.pair, site.warnings
+    if "result" in found and any(one["fenced"] for one in results):
+        measured = {node: pair.do(facts.facts, node)(["fenced"]) for node in pair.settings["nodes"]}
+        warnings += rehearsal.too_slow(measured, pair.settings["fencing"]["delay"])
+    lines = [
+        *map(verdict.line, results),
+        "",
+        *(f"Warning: {one}" for one in warnings),
+        found.get("error") or found["result"],
+    ]
+    found |= {"steps": results, **({"warnings": warnings} if warnings else {})}
+    return hadb_salt.shown(__opts__, "hadb.drill", found, lambda: "\n".join(lines))

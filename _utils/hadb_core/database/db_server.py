@@ -67,18 +67,29 @@ def _without_tls(program: str) -> list[str]:
 def remote_client(program: str, host: str, port: int, seconds: int, sql: str) -> list[str]:
     """Return the client's command line for one query by TCP; the login comes as an option file by stdin."""
     return [
+        *_tcp_client(program, host, port, "/dev/stdin"),
+        f"--connect-timeout={seconds}",
+        f"--execute={sql}",
+    ]
+
+
+def lasting_client(program: str, host: str, port: int, login: str) -> list[str]:
+    """Return the same for statements by stdin, each answered at once; ``login`` is an option file."""
+    return [*_tcp_client(program, host, port, login), "--unbuffered", "--skip-reconnect"]
+
+
+def _tcp_client(program: str, host: str, port: int, login: str) -> list[str]:
+    return [
         program,
-        "--defaults-file=/dev/stdin",
+        f"--defaults-file={login}",
         "--protocol=tcp",
         f"--host={host}",
         f"--port={port}",
-        f"--connect-timeout={seconds}",
         # TLS if the server offers it. Since 11.4 this client would refuse one that does not, such as 10.11.
         *(["--skip-ssl-verify-server-cert"] if program.endswith("mariadb") else []),
         "--batch",
         "--raw",
         "--skip-column-names",
-        f"--execute={sql}",
     ]
 
 

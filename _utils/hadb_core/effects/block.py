@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import re
 import tempfile
@@ -115,6 +116,16 @@ def disk_of(path: str) -> str:
 def has_state(path: str) -> bool:
     """Return whether the kernel reports if this path works. :func:`paths` calls any other one running."""
     return (BLOCK / path / "device/state").exists()
+
+
+def access_state(path: str) -> str:
+    """Return what the array says of a path, such as ``active/optimized`` or ``standby``; ``""`` where it does not."""
+    # SCSI has that file for every disk, and fails its read for one without a device handler.
+    with contextlib.suppress(OSError):
+        return files.stripped(BLOCK / path / "ana_state") or files.stripped(
+            BLOCK / path / "device/access_state"
+        )
+    return ""
 
 
 def is_pathless(whole: block_devices.Node, known: Mapping[str, block_devices.Node]) -> bool:

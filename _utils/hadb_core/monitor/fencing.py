@@ -10,12 +10,11 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.checks import sbd
-from hadb_core.effects import cluster
+from hadb_core.effects import cluster, fence_devices
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.monitor import reach
 from hadb_core.monitor.node import Node
-from hadb_core.pacemaker import cib_devices, cib_holds
-from hadb_core.pacemaker.cib_objections import parameters
+from hadb_core.pacemaker import cib_holds
 from hadb_core.process import directly, run
 from hadb_core.status import headline
 
@@ -67,23 +66,16 @@ def can_fence(node: Node) -> bool:
 
 def fault(node: Node, device: str, cib: ET.Element) -> str:
     """Return why a fence device does not work from this node, ``""`` where it does. Pacemaker is not involved."""
-    primitive = cib.find(f".//primitive[@id='{device}'][@class='stonith']")
-    if primitive is None:
-        return "it is not in the CIB"
+    try:
+        primitive = fence_devices.primitive(cib, device)
+    except HadbError as error:
+        return str(error)
     # Its agent's monitor leaves the LUN to this check.
     if device == f"fence-{node.other}-sbd":
         return "; ".join(one.found for one in (*sbd.daemon(node), *sbd.lun(node)))
     # Not `stonith_admin --query`: the fencer of Pacemaker 3.0.0 aborts when that meets the device's own monitor.
-    options = {**parameters(primitive), "action": "monitor"}
-    stored = {
-        key: files.stripped(Path(cib_devices.STORE, device, key))
-        for key, value in options.items()
-        if value == cib_devices.STORED
-    }
-    options |= stored
-    stdin = "".join(f"{key}={value}\n" for key, value in options.items() if not key.startswith("pcmk_"))
     try:
-        run(directly, [primitive.get("type", "")], stdin=stdin, timeout=_TEST_TIMEOUT, hide=stored.values())
+        fence_devices.call(directly, primitive, "monitor", timeout=_TEST_TIMEOUT)
     except CommandFailed as error:
         return str(error)
     return ""

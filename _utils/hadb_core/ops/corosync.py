@@ -60,7 +60,6 @@ def reload(host: Host) -> None:
         raise CommandFailed(argv, result.code, result.out, result.err)
 
 
-@remote("corosync.membership")
 def membership(host: Host) -> Membership:
     """Return who is in the cluster and over which links, as this node sees it."""
     if not corosync_program.running(host):

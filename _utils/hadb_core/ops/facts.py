@@ -11,6 +11,7 @@ from hadb_core import VERSION, notices
 from hadb_core.checks import fresh
 from hadb_core.corosync.corosync_runtime import Membership
 from hadb_core.database import db_audit, db_facts, db_tls
+from hadb_core.drill.record import Site
 from hadb_core.effects import attributes, db_drain
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import Error, Objection, ReturnedFinding
@@ -20,6 +21,7 @@ from hadb_core.ops import (
     backups,
     cib,
     corosync,
+    drill,
     fencing_facts,
     port_trial,
     readiness,
@@ -87,6 +89,7 @@ class Facts(TypedDict, total=False):
     cluster: ClusterStatus | Error
     configuration: list[Objection] | Error
     corosync: CorosyncFacts | Error
+    drill: Site | Error
     feature_set: str | Error
     fenced: fencing_facts.LastFencing | Error
     luns: list[storage_facts.CheckedLun] | Error
@@ -200,6 +203,7 @@ _READERS: dict[str, Callable[[Host, Document], Facts]] = {
     "cluster": lambda host, _: {"cluster": cib.status(host)},
     "configuration": lambda host, settings: {"configuration": _objections(host, settings)},
     "corosync": lambda host, _: {"corosync": _membership(host)},
+    "drill": lambda host, settings: {"drill": drill.site(host, settings)},
     "feature_set": lambda host, _: {"feature_set": _feature_set(host)},
     "fenced": lambda _, settings: {"fenced": fencing_facts.last_fencing(settings)},
     "luns": lambda host, settings: {"luns": storage_facts.luns(host, settings["storage"])},

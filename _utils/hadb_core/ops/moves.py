@@ -67,7 +67,6 @@ class Moved(Stopped, total=False):
     killed: bool
 
 
-@remote("pacemaker.settled")
 def settled(host: Host, timeout: float = 120, expected: Sequence[str] | None = None) -> Settled:
     """Wait until Pacemaker has nothing left to do. That it is not installed yet is no error, but lacking."""
     return cluster_control.settled(host.run_all, timeout, expected, lambda _: cib.status(host))
@@ -222,7 +221,6 @@ def clear(
     return settled(host, timeout)
 
 
-@remote("pacemaker.fence")
 def fence(
     host: Host, node: str, confirm: str, test: bool = False, by: str = "pacemaker.fence"
 ) -> list[FencingEvent] | DryRun:

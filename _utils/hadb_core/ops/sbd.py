@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 from pathlib import Path
 
 from hadb_core import MANAGED, files, timeouts, waiting
@@ -145,15 +144,6 @@ def ping(host: Host, node: str) -> int:
     if sbd.message(host.run("sbd", "-d", wanted.device, "list").out, node) != "clear":
         raise Refused(f"{node} has not read its SBD mailbox within {msgwait} s", "`journalctl -u sbd` there")
     return msgwait
-
-
-@remote("sbd.stall")
-def stall(host: Host, confirm: str = "") -> None:
-    """Suspend sbd, so that the watchdog **resets this node**; ``confirm`` is the node's name."""
-    name = socket.gethostname()
-    if confirm != name:
-        raise Refused(f"this would reset {name}", f"add confirm={name}")
-    _signal(host, "STOP")
 
 
 def _await_stop(host: Host) -> None:

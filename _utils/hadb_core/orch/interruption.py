@@ -10,7 +10,7 @@ from typing import Any
 _HARMLESS = {
     # By which `Master.ask_any_release` reads.
     "cmd": {"run_stdout"},
-    "corosync": {"authkey_fingerprint", "authkey_new", "membership", "minion_public_key", "pending"},
+    "corosync": {"authkey_fingerprint", "authkey_new", "minion_public_key", "pending"},
     "dbbackup": {"catalog", "running"},
     "dbinstance": {"drain", "health", "pending", "versions"},
     "file": {"file_exists", "lstat", "read"},
@@ -18,8 +18,9 @@ _HARMLESS = {
         *("adoption", "answering", "collect", "collected", "facts", "half_installed"),
         *("living", "look", "said", "simulated_upgrade", "surroundings", "version"),
     },
+    "hadrill": {"inspect", "look", "lost", "notice"},
     "ipmitool": {"known_keys", "passwords"},
-    "pacemaker": {"adoption", "headline", "settled", "takeover"},
+    "pacemaker": {"adoption", "headline", "takeover"},
     "qdevice": {"status"},
     "saltutil": {"is_running", "refresh_pillar", "sync_beacons", "sync_modules", "sync_states", "sync_utils"},
     "sbd": {"ping", "status"},

@@ -31,6 +31,7 @@ def status(found: Mapping[str, Any]) -> str:
         _listed("Failed actions", found["failures"]),
         _listed("Held by an operator", found["holds"]),
         _listed("Last fenced while running", sorted(_pairs(found["fencing_proven"]))),
+        _listed("Drill", found["drill"]),
         f"Newest off-site copy: {found['offsite']}" if "offsite" in found else "",
     )
 

@@ -80,10 +80,14 @@ def store_files(file: str, secret: str) -> dict[str, str]:
 def question(node: str, device: Mapping[str, Any], known: Collection[str], secrets: Mapping[str, str]) -> str:
     """Return what an agent reads when it is asked for the power of a node, as Pacemaker gives it its parameters."""
     given = _options(device) | {key: _on_a_line(value) for key, value in secrets.items()}
-    target = next((key for key in _TARGET if key in known), "")
-    named = {target: node} if target and not given.keys() & set(_TARGET) else {}
-    lines = {"action": "status", "nodename": node, **named, **given}
+    lines = {"action": "status", **naming(node, given, known), **given}
     return "".join(f"{key}={value}\n" for key, value in lines.items())
+
+
+def naming(node: str, given: Collection[str], known: Collection[str]) -> dict[str, str]:
+    """Return the parameters that Pacemaker adds to the ``given`` ones, to tell an agent which node is meant."""
+    target = next((key for key in _TARGET if key in known), "")
+    return {"nodename": node, **({target: node} if target and not set(given) & set(_TARGET) else {})}
 
 
 def faults(path: str, device: Mapping[str, Any], known: Collection[str]) -> list[Finding]:

@@ -128,7 +128,7 @@ def reservation_devices(document: Mapping[str, Any]) -> list[ET.Element]:
 
 def levels(document: Mapping[str, Any]) -> list[ET.Element]:
     """Return the fencing levels: each node's BMC, then what the pillar has beside it, SBD, and the array. One device needs none."""
-    each = {node: _levels(document, node) for node in sorted(document["nodes"])}
+    each = {node: levels_of(document, node) for node in sorted(document["nodes"])}
     if all(len(found) == 1 and "," not in found[0] for found in each.values()):
         return []
     return [
@@ -138,7 +138,8 @@ def levels(document: Mapping[str, Any]) -> list[ET.Element]:
     ]
 
 
-def _levels(document: Mapping[str, Any], node: str) -> list[str]:
+def levels_of(document: Mapping[str, Any], node: str) -> list[str]:
+    """Return the devices of each of a node's levels, with commas between them."""
     pill, bmcs = cib_devices.of_sbd(document, node), int("bmc" in document["nodes"][node])
     found = [name for name in cib_devices.names(document, node) if name not in pill]
     array = [RESERVATIONS] if reservation.wanted(document) else []
@@ -147,7 +148,7 @@ def _levels(document: Mapping[str, Any], node: str) -> list[str]:
 
 def has_one_level(document: Mapping[str, Any], node: str) -> bool:
     """Return whether nothing else is tried when a node's first fencing level fails."""
-    return len(_levels(document, node)) == 1
+    return len(levels_of(document, node)) == 1
 
 
 def lone_level(document: Mapping[str, Any]) -> list[Finding]:
