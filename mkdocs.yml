@@ -22,7 +22,7 @@ nav:
       - Requirements and ports: docs/requirements.md
       - Install: docs/howto/install.md
       - Connect OpenStack: docs/howto/connect-openstack.md
-      - Test the fencing: docs/howto/test-fencing.md
+      - Drill and qualify: docs/howto/test-fencing.md
       - Add SBD: docs/howto/sbd.md
       - Add a quorum device: docs/howto/quorum-device.md
       - Adopt a cluster: docs/howto/adopt.md

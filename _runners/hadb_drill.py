@@ -80,7 +80,7 @@ def drill(
         chosen = [] if steps is None else [f"steps={','.join(step.name for step in plan)}"]
         command = pair.command("drill", *chosen, all=all and not chosen, yes=True)
         return {
-            "result": f"{len(plan)} steps would run, and clients would wait in some: in a maintenance window, {command}",
+            "result": f"{len(plan)} steps would run, and clients would wait: in a maintenance window, {command}",
             "plan": [verdict.planned(step) for step in plan],
         }
     results = []

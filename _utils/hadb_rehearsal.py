@@ -280,7 +280,7 @@ def _until_none(objections: Callable[[], list[Objection]], within: float) -> lis
 
 
 def _found(objections: list[Objection]) -> str:
-    return "; ".join(one["found"] for one in objections)
+    return "; ".join(dict.fromkeys(one["found"] for one in objections))
 
 
 def _remedies(objections: list[Objection]) -> str:

@@ -1,9 +1,9 @@
 """The core of hadb: parse, model, validate, plan.
 
-Its folders are functions from values to values, but for six: ``effects`` has what modules and runners
+Its folders are functions from values to values, but for eight: ``ops`` has the operations, ``effects`` what they
 share that acts, ``checks`` looks at a node, ``status`` asks the cluster, ``backup`` and ``monitor`` are services,
-``port`` serves the agents. Beside them stand the doors to the world: ``process`` for commands, ``files`` and
-``untrusted``. Nothing here imports Salt.
+``port`` serves the agents, and ``drill`` injects faults. Beside them stand the doors to the world: ``process`` for
+commands, ``files`` and ``untrusted``. Nothing here imports Salt.
 """
 
 import sys

@@ -13,14 +13,14 @@ import pytest
 os.environ.setdefault("HADB_LAB", "scenario")
 
 from scenario import results, sites  # noqa: E402 - the lab's name must be known before the lab is looked for
-from scenario.faults import fault_cases  # noqa: E402 - the lab's name must be known before the lab is looked for
+from scenario.faults import fault_cases, faults_sbd  # noqa: E402
 from scenario.faults.scenarios import EVERYTHING  # noqa: E402
-from scenario.formula import released  # noqa: E402
+from scenario.formula import pillars, released  # noqa: E402
 from scenario.gate import shards  # noqa: E402
 from scenario.lab import Lab, commit  # noqa: E402
 from scenario.progress import speaker  # noqa: E402
 from scenario.results import Result  # noqa: E402
-from scenario.session import Session, down, from_snapshot, up  # noqa: E402
+from scenario.session import Session, build, down, from_snapshot, up  # noqa: E402
 from scenario.verdict.verdicts import verdict  # noqa: E402
 
 
@@ -82,6 +82,17 @@ def extended(session: Session, request: pytest.FixtureRequest) -> Iterator[Calla
     yield session.extended
     if request.session.testsfailed > failures:
         session.touched()
+
+
+@pytest.fixture
+def with_sbd(extended: Callable[..., Lab]) -> Lab:
+    """The whole cluster with SBD."""
+
+    def deploy(lab: Lab) -> None:
+        pillars.send(lab, faults_sbd.WITH_SBD)
+        build(lab)
+
+    return extended(faults_sbd.STATE, deploy)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:

@@ -21,12 +21,11 @@ from scenario.formula import pillars
 from scenario.lab import Lab
 from scenario.results import Result
 from scenario.scenario import FAILOVER, Scenario, hold
-from scenario.session import Session, build
-from scenario.stage import Stage, wait_paths, wait_whole
+from scenario.session import Session
+from scenario.stage import Stage, home_of, wait_paths, wait_whole
 
 pytestmark = pytest.mark.faults
 
-_SBD = "sbd"
 _HARMLESS = "/etc/modprobe.d/harmless-softdog.conf"
 
 
@@ -101,22 +100,10 @@ WITH_SHORT_TIMERS = (
 )
 
 
-@pytest.fixture
-def with_sbd(extended) -> Lab:
-    """The whole cluster with SBD."""
-    lab: Lab = extended(_SBD, _deploy_sbd)
-    return lab
-
-
-def _deploy_sbd(lab: Lab) -> None:
-    pillars.send(lab, WITH_SBD)
-    build(lab)
-
-
 def test_sbd_is_added(converged: Lab, session: Session, record: Callable[[Result], None]) -> None:
     session.touched()
     hold(converged, Scenario("sbd added", add), record)
-    session.settled(_SBD)
+    session.settled(faults_sbd.STATE)
     session.snapshot()
 
 
@@ -131,20 +118,17 @@ def test_with_short_timers(with_sbd: Lab, session: Session, record: Callable[[Re
         hold(with_sbd, scenario, record)
 
 
-def test_the_drill_proves_both_watchdogs(with_sbd: Lab) -> None:
-    done = with_sbd.runner("drill", "yes=True")
-    assert done.get("result", "").startswith("Drill passed"), done
-    assert sorted(done["sbd"]) == sorted(with_sbd.nodes)
-
-
 def test_the_drill_names_a_watchdog_that_does_not_fire(with_sbd: Lab, session: Session) -> None:
     session.touched()
+    passive = with_sbd.peer(home_of(with_sbd))
     # The drill fences each node first, so it boots with this.
     for node in with_sbd.nodes:
         with_sbd.ask(node, f"echo 'options softdog soft_noboot=1' >{_HARMLESS} && sync")
     try:
+        error = with_sbd.runner("drill", "yes=True")["error"]
         assert (
-            "so SBD cannot be trusted; it was fenced instead" in with_sbd.runner("drill", "yes=True")["error"]
+            error.startswith(f"Drill failed at watchdog-{passive}: ")
+            and "name a watchdog that works" in error
         )
         wait_whole(with_sbd)
         with_sbd.wait_minions()

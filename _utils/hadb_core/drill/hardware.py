@@ -28,7 +28,7 @@ def survey(node: Node, settings: Document) -> Survey:
     luns = _paths(node)
     is_scsi = all(disk.startswith("sd") and block.has_state(disk) for lun in luns for disk in lun.values())
     return {
-        "paths": list(max(luns, key=len, default={})) if is_scsi else [],
+        "paths": max((list(lun) for lun in luns), key=len, default=[]) if is_scsi else [],
         "path_failover": transport.path_failover(node.run_all, node.luns),
         "cables": cables(node),
         "setup": {

@@ -109,7 +109,7 @@ def table(settings: Document, surveys: Mapping[str, Survey], active: str) -> lis
 
 
 def fencing_only(settings: Document, active: str) -> list[Step]:
-    """Return the steps of a plain drill: the first fencing level and the watchdog of each node, the passive one first."""
+    """Return the steps of a plain drill: each node's first fencing level and its watchdog, the passive one first."""
     return [
         step
         for node, role in ((peer_of(settings, active), PASSIVE), (active, ACTIVE))

@@ -7,7 +7,7 @@ of it and whether the cluster is whole again is for whoever plays the pair.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from scenario import budgets, sites
@@ -26,10 +26,11 @@ from scenario.chaos.chaos_rules import (
     Harm,
 )
 from scenario.chaos.chaos_work import WORK
-from scenario.faults import scenarios
-from scenario.faults.faults import CALM, PIDS, WAKE
+from scenario.faults import injections, scenarios
+from scenario.faults.faults import CALM, WAKE
 from scenario.faults.faults_network import LOSS
 from scenario.faults.faults_node import NO_MEMORY, busy
+from scenario.lab import Lab
 from scenario.stage import Stage
 
 # What happens most often, or matters most. The other scenarios weigh 1.
@@ -54,11 +55,11 @@ def _by_lab(*calls: str) -> Harm:
     return harm
 
 
-def _by_script(script: str) -> Harm:
+def _by_script(script: Callable[[Lab], str]) -> Harm:
     """Return a harm that a shell script does on the node, and that the cluster heals."""
     @contextmanager
     def harm(stage: Stage, node: str) -> Iterator[None]:
-        stage.lab.ask(node, script)
+        stage.lab.ask(node, script(stage.lab))
         yield
 
     return harm
@@ -103,7 +104,7 @@ def _of_either(part: str) -> tuple[Fault, ...]:
         Fault(f"{part} powered off", _by_lab("power {} off"), part, 3.0, ("A1", "S12") if active else ("A2",), (part,),
               budget=outage, **gone(RETURNS, ANY_TIME)),
         Fault(f"{part} frozen", _by_lab("freeze {}"), part, 3.0, cases("A5"), (part,), budget=outage, **gone(RETURNS, ANY_TIME)),
-        Fault(f"corosync of the {part} killed", _by_script("kill -9 $(pidof corosync)"), part, 1.0, cases("C1"), (part,),
+        Fault(f"corosync of the {part} killed", _by_script(lambda _: "kill -9 $(pidof corosync)"), part, 1.0, cases("C1"), (part,),
               budget=outage, **gone(RETURNS)),
         # In company the active may also get rid of the database before anybody has to fence it. It is healed at once, as
         # in the scenario of its own: a node that boots without the array is another fault.
@@ -114,9 +115,9 @@ def _of_either(part: str) -> tuple[Fault, ...]:
                 budget=budgets.LOST_PATH, loses=frozenset({path})) for path in paths),
         Fault(f"{part} without processor time", busy, part, 1.0, cases("A7"), traits=slow),
         Fault(f"clock of the {part} jumps", _jump_clock, part, 0.5, cases("A10")),
-        Fault(f"server of the {part} killed", _by_script(f"kill -9 {PIDS}"), part, 3.0, cases("D1"), budget=budgets.FAILOVER,
+        Fault(f"server of the {part} killed", _by_script(injections.killed_server), part, 3.0, cases("D1"), budget=budgets.FAILOVER,
               explained=("db-server",), traits=server),
-        Fault(f"{part} out of memory", _by_script(NO_MEMORY), part, 1.0, cases("A8"), budget=budgets.FAILOVER,
+        Fault(f"{part} out of memory", _by_script(lambda _: NO_MEMORY), part, 1.0, cases("A8"), budget=budgets.FAILOVER,
               explained=("db-server",), traits=server),
     )  # fmt: skip
 
@@ -130,7 +131,7 @@ def _of_a_cable(cable: str) -> tuple[Fault, ...]:
 
 FAULTS = (
     *_of_either(ACTIVE),
-    Fault("server of the active hung", _by_script(f"kill -STOP {PIDS}"), ACTIVE, 2.0, ("D2",), budget=budgets.FAILOVER,
+    Fault("server of the active hung", _by_script(injections.hung_server), ACTIVE, 2.0, ("D2",), budget=budgets.FAILOVER,
           explained=("db-server",), traits=frozenset({STRIKES_SERVER, HANGS})),
     Fault("planned switchover", _standby, ACTIVE, 2.0, budget=budgets.FAILOVER, loses=frozenset({ACTIVE}), traits=frozenset({STAYS})),
     *_of_either(PASSIVE),

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from scenario import budgets
+from scenario.faults import injections
 from scenario.formula.salt_result import changed, failed, minions
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.scenario import COLD_START, FAILOVER, Scenario
@@ -35,9 +36,8 @@ _FILL = "fallocate -l $(($(df --output=avail -B1 {0} | tail -1) - 16777216)) {1}
 
 def strike(stage: Stage, script: str) -> None:
     """Do harm to the server on the active node, and wait for a new one's first answer: the old connection dies with the old server."""
-    began = time.monotonic()
     stage.lab.ask(stage.active, script)
-    stage.wait_served(began)
+    stage.wait_served(time.monotonic())
 
 
 @contextmanager
@@ -54,7 +54,7 @@ def full(lab: Lab, node: str, mount: str) -> Iterator[None]:
 
 def kill_server(stage: Stage) -> None:
     """kill -9 of the database server."""
-    strike(stage, f"kill -9 {PIDS}")
+    strike(stage, injections.killed_server(stage.lab))
     until(lambda: stage.home(stage.passive), SEEN_SECONDS, "the server does not come back", POLL)
     stage.wait_served(time.monotonic())
 
@@ -87,12 +87,12 @@ def freeze_active(stage: Stage) -> None:
 
 def cut_one_cable(stage: Stage) -> None:
     """One heartbeat cable is cut: the other carries the cluster."""
-    stage.lab.verb("cut", "hb1")
-    # A bond hides it from Corosync.
-    if stage.lab.pillar["heartbeat"].get("mode") != "bond":
-        until(lambda: "disconnected" in stage.lab.ask(stage.active, "corosync-cfgtool -s").stdout, SEEN_SECONDS,
-              "Corosync does not see that the cable is cut", POLL)  # fmt: skip
-    stage.watch(CALM)
+    with injections.injected(stage.lab, stage.passive, injections.silent(stage.lab, stage.passive, "hb1")):
+        # A bond hides it from Corosync.
+        if stage.lab.pillar["heartbeat"].get("mode") != "bond":
+            until(lambda: "disconnected" in stage.lab.ask(stage.active, "corosync-cfgtool -s").stdout, SEEN_SECONDS,
+                  "Corosync does not see that the cable is cut", POLL)  # fmt: skip
+        stage.watch(CALM)
 
 
 def cut_each_cable(stage: Stage) -> None:
@@ -108,24 +108,22 @@ def cut_each_cable(stage: Stage) -> None:
 
 def cut_both_cables(stage: Stage) -> None:
     """Both heartbeat cables are cut: the node with the database must win the race to fence."""
-    for cable in ("hb1", "hb2"):
-        stage.lab.verb("cut", cable)
+    stage.lab.ask(stage.passive, injections.script(injections.silent(stage.lab, stage.passive, "hb1", "hb2")))
     stage.wait_fenced(stage.passive)
     stage.watch(CALM)
 
 
 def cut_one_path(stage: Stage) -> None:
     """The active node loses one of its two paths to the array."""
-    stage.lab.verb("cut", "san1", stage.active)
-    until(lambda: " F " in stage.lab.ask(stage.active, "dmsetup status --target multipath").stdout, SEEN_SECONDS,
-          "multipath does not see that the path is gone", POLL)  # fmt: skip
-    stage.watch(CALM)
+    with injections.injected(stage.lab, stage.active, injections.lost_paths(stage.lab, stage.active, ["san1"])):
+        until(lambda: " F " in stage.lab.ask(stage.active, "dmsetup status --target multipath").stdout, SEEN_SECONDS,
+              "multipath does not see that the path is gone", POLL)  # fmt: skip
+        stage.watch(CALM)
 
 
 def cut_all_paths(stage: Stage) -> None:
     """The active node loses the array: it cannot even stop properly, so it must be fenced."""
-    for network in ("san1", "san2"):
-        stage.lab.verb("cut", network, stage.active)
+    stage.lab.ask(stage.active, injections.script(injections.lost_paths(stage.lab, stage.active, ["san1", "san2"])))
     stage.wait_home(stage.passive, LOST_ARRAY)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from scenario import budgets
 from scenario.client.loader import DENIED, loaded, login
+from scenario.faults import injections
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, full, kill_server, strike
 from scenario.formula.salt_result import changed, failed
 from scenario.lab import Lab
@@ -37,7 +38,7 @@ _WARNINGS = "journalctl --no-pager --identifier='server(db-server)' --since=-2mi
 
 def hang_server(stage: Stage) -> None:
     """SIGSTOP to the server: it lives and says nothing."""
-    strike(stage, f"kill -STOP {PIDS}")
+    strike(stage, injections.hung_server(stage.lab))
     stage.wait_served(time.monotonic())
 
 

@@ -19,8 +19,8 @@ from hadblab import ssh
 from scenario import budgets
 from scenario.at_once import of_each
 from scenario.budgets import Budget
-from scenario.faults import count_arp
-from scenario.faults.faults import CALM, DEVICES, PIDS, strike
+from scenario.faults import count_arp, injections
+from scenario.faults.faults import CALM, DEVICES, strike
 from scenario.faults.faults_network import lose_clients
 from scenario.faults.faults_patience import ridden_out
 from scenario.lab import ARRAY_CARD, ROUTER, Lab
@@ -235,7 +235,7 @@ def crash_beside_a_cut_off_peer(stage: Stage) -> None:
     wait_status(stage, stage.active, f"{stage.passive} cannot take over: the client network")
     # Pacemaker counts a crash once or twice, so only this many are sure to reach the threshold.
     for _ in range(_MIGRATION_THRESHOLD):
-        strike(stage, f"kill -9 {PIDS}")
+        strike(stage, injections.killed_server(stage.lab))
         stage.wait_home(stage.active)
     stage.watch(CALM)
     assert not any(one.held for one in stage.seen(stage.passive)), "it was on the passive node"
@@ -268,7 +268,7 @@ def plant_links(stage: Stage) -> None:
     )
     lab.ask(stage.active, f"echo precious >{_OF_ROOT}; runuser -u mysql -- sh -ec {shlex.quote(plant)}")
     try:
-        strike(stage, f"kill -STOP {PIDS}")
+        strike(stage, injections.hung_server(stage.lab))
         stage.wait_home(stage.active)
         assert lab.ask(stage.active, f"head -c 99 {_OF_ROOT}*").stdout == "precious\n"
     finally:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from scenario import budgets
 from scenario.budgets import Budget
-from scenario.faults import announce
+from scenario.faults import announce, injections
 from scenario.faults.faults import CALM, DEVICES, POLL, cut_both_cables
 from scenario.lab import ARRAY_CARD, BEHIND, ROUTER
 from scenario.scenario import Scenario
@@ -73,8 +73,8 @@ def lose_packets_of_the_last_cable(stage: Stage) -> None:
 
 def lose_clients(stage: Stage) -> None:
     """The active node loses the network of its clients, of Salt and of its peer's BMC, and keeps its carrier: the database moves."""
-    stage.lab.verb("cut", "mgmt", stage.active)
-    stage.wait_home(stage.passive)
+    with injections.injected(stage.lab, stage.active, injections.silent(stage.lab, stage.active, "mgmt")):
+        stage.wait_home(stage.passive)
     _reconnect(stage, *stage.lab.fences)
 
 

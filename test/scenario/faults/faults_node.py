@@ -6,16 +6,16 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from hadb_core.drill.faults import crash
 from scenario import budgets
 from scenario.budgets import Budget
+from scenario.faults import injections
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, WAKE, full, power_off_active, strike
 from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage, wait_whole
 from scenario.wait import until
 
 _BUSY = "systemd-run --quiet --collect --unit=hadb-test-busy-{} --property=RuntimeMaxSec=60 sh -c 'while :; do :; done'"
-# Later, in a shell that has nothing of ssh's open: the call itself has to come back.
-_PANIC = "(sleep 0.5; echo c >/proc/sysrq-trigger) </dev/null >/dev/null 2>&1 &"
 BOOT = "cat /proc/sys/kernel/random/boot_id"
 # Not without a server: the kernel would choose another process.
 NO_MEMORY = f"set -e; pids={PIDS}; for pid in $pids; do echo 1000 >/proc/$pid/oom_score_adj; done; echo f >/proc/sysrq-trigger"
@@ -25,7 +25,7 @@ _ALONE = 45.0
 
 def panic(stage: Stage) -> None:
     """The kernel of the active node panics, which ends it."""
-    stage.lab.ask(stage.active, _PANIC)
+    stage.lab.ask(stage.active, injections.script(crash(), lead=1))
     stage.lab.wait_end(stage.active)
     stage.wait_fenced(stage.active)
     stage.wait_home(stage.passive)
@@ -104,12 +104,12 @@ def hang_after_a_jump(stage: Stage) -> None:
     lab, node = stage.lab, stage.active
     lab.ask(node, "date --set '+1 hour'")
     killed = stage.server(node)
-    strike(stage, f"kill -9 {PIDS}")
+    strike(stage, injections.killed_server(stage.lab))
     until(lambda: stage.server(node) not in ("", killed), SEEN_SECONDS, "the server does not come back", POLL)
     # The monitor that succeeds has to be told before the clock is right again.
     stage.watch(CALM)
     lab.ask(node, "date --set '-1 hour'")
-    strike(stage, f"kill -STOP {PIDS}")
+    strike(stage, injections.hung_server(stage.lab))
     stage.wait_served(time.monotonic())
 
 

@@ -23,6 +23,8 @@ from scenario.wait import until
 KEY = "hadb:fencing:sbd"
 SPARE = "360014052000000000000000000000000"
 WITH_SBD = {KEY: {"wwid": SPARE, "watchdog": "softdog"}}
+STATE = "sbd"
+"""The snapshot of the whole cluster with SBD."""
 _SLOW_BMC = "14"
 _PATH_LOST = 25.0
 _FOUND_WITHIN = 120.0

@@ -30,16 +30,17 @@ AFTER_ALL_FAULTS = "hadb.deploy"
 # On the master, by `hadb.check` and `hadb.verify`, which have rows, and by `hadb.orch`.
 BY_THE_RUNNER = ("hadb_master.older", "hadb.release")
 
-# What no healthy cluster needs, by test_adopt.py, test_backup.py, test_growth.py, test_sbd.py and test_sites.py.
+# What no healthy cluster needs, by test_adopt.py, test_backup.py, test_drill.py, test_growth.py, test_sbd.py and test_sites.py.
 BY_OTHER_TESTS = (
     "dbbackup.copy", "dbbackup.offsite", "dbbackup.fetch", "dbbackup.offsite_configured",
     "dbbackup.undo", "halvm.retired", "halvm.sizes_known", "halvm_grow.retire", "hadb_unit.mod_watch",
     "pacemaker.adoption_begun", "pacemaker.adopted", "hadb.adoption", "hadb.adoptable",
     "dbtls.status", "dbtls.reload", "dbtls.present",
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
-    "sbd.status", "sbd.lun", "sbd.watchdog_modules", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.stall", "sbd.watching", "sbd.agreed",
+    "sbd.status", "sbd.lun", "sbd.watchdog_modules", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.watching", "sbd.agreed",
     "ipmitool.accept_key", "ipmitool.keys_shared", "ipmitool.known_keys", "ipmitool.recognised",
     "hadb.mod_beacon",
+    *(f"hadrill.{name}" for name in ("begin", "forget", "inject", "inspect", "look", "lost", "notice", "stop", "undo")),
 )  # fmt: skip
 
 # On each node, by `state.apply hadb` and by the steps of `hadb.orch`; and on the master, by `hadb.orch` itself.

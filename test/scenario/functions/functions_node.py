@@ -133,7 +133,7 @@ RUNNER = (
            and "hadb.switchover" in a["journals"][0] and f"db-server on {k.active}: " in a["journals"][-1]),
     Runner("hadb.maintain", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} is in standby")),
     Runner("hadb.maintain", MASTER, {"done": True}, lambda a, k: a["result"].startswith(f"{k.passive} is online, all checks pass")),
-    Runner("hadb.drill", MASTER, {}, lambda a, k: a["result"].startswith(f"{k.passive} would be fenced, then {k.active}")),
+    Runner("hadb.drill", MASTER, {}, lambda a, k: [one.partition(":")[0] for one in a["plan"]] == [f"fence-{k.passive}-bmc", f"fence-{k.active}-bmc"]),
     Runner("hadb.drill", MASTER, {"yes": True}, lambda a, k: k.passive in a["result"]
            and float(a["outage"][k.passive].split()[0]) < 5 < float(a["outage"][k.active].split()[0])),
     Runner("hadb.switchover", MASTER, lambda k: {"to": k.active}, lambda a, k: a["result"] == f"{k.active} has the database"),

@@ -107,9 +107,12 @@ _ON_EVERYTHING = (
 _SBD_ADDED = _in("sbd", "sbd_is_added", "with_sbd[sbd-plug-pulled]", "with_short_timers")
 _SBD_DRILLED = _in(
     "sbd",
-    "the_drill_proves_both_watchdogs",
     "the_drill_names_a_watchdog_that_does_not_fire",
     "sbd_is_taken_off",
+)
+_QUALIFIED = _in("drill", "a_site_qualifies")
+_QUALIFIED_WITH_SBD = _in(
+    "drill", "a_site_with_sbd_qualifies", "an_operator_pauses_the_array_and_pulls_a_plug"
 )
 _FROM_OFF_SITE = _in("backup", "the_pillar_and_the_restic_repository_give_the_database_back")
 _BACKUP_VOLUME = _in(
@@ -157,6 +160,9 @@ SHARDS = (
     _built("sbd", _SBD_ADDED),
     _built("sbd-faults", _in("sbd"), (*_SBD_ADDED, *_SBD_DRILLED)),
     _built("devices", (*_SBD_DRILLED, *_in("devices"))),
+    _built("drill", _QUALIFIED),
+    _built("drill-sbd", _QUALIFIED_WITH_SBD),
+    _built("drill-sabotaged", _in("drill"), (*_QUALIFIED, *_QUALIFIED_WITH_SBD)),
     _built("functions", (*_in("functions"), *_in("reactor"), *_in("monitoring"))),
     _built("other-code", _in("other_code")),
     _built("nova", (*_in("nova"), *_in("nova_api"))),

@@ -29,7 +29,8 @@ KINDS = ("utils", "modules", "states", "beacons")
 class FakeMaster:
     """``answers`` is function -> minion -> what it returns, or its envelope (with ``ret``), or :data:`SILENT`.
 
-    A list of these answers one question after the other. ``asked`` is every question: function, minions, and how.
+    A list of these answers one question after the other, and a function gets each minion and the arguments.
+    ``asked`` is every question: function, minions, and how.
     """
 
     def __init__(self, **answers: Any) -> None:
@@ -72,6 +73,8 @@ class FakeMaster:
         self.asked.append((fun, tgt, how))
         found = self.answers[fun.replace(".", "_")]
         found = found.pop(0) if isinstance(found, list) else found
+        if callable(found):
+            found = {minion: found(minion, *how["arg"]) for minion in tgt}
         if fun == "hadb.facts":
             found = {minion: self._stamped(value, *how["arg"]) for minion, value in found.items()}
         return {

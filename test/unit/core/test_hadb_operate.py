@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
@@ -42,7 +41,6 @@ class Operator:
             test_ping=both(True),
             hadb_half_installed=both({"ret": False}),
             file_file_exists=both({"ret": False}),
-            pacemaker_fence=both([{"target": "db2", "status": "success"}]),
         )
         self.foreseen(READY)
         self.proofs: dict[str, Any] = {"cluster": "proven"}
@@ -493,43 +491,16 @@ def test_a_node_of_another_cluster_says_which_one_is_meant(operator: Operator) -
     assert operator.opened[3:] == ["north"]
 
 
-def test_a_drill_cuts_the_power_of_both_nodes_the_passive_one_first(operator: Operator) -> None:
-    told = operator.drill(yes=True)
-    assert told["outage"] == {"db2": "7.4 s", "db1": "7.4 s"} and "db2 has the database" in told["result"]
-    cut = [(by, how["arg"]) for name, by, how in operator.nodes.asked if name == "pacemaker.fence"]
-    assert cut == [(["db1"], ["db2"]), (["db2"], ["db1"])]  # never by the node itself
-
-
-def test_a_job_that_goes_on_is_neither_taken_back_nor_blamed_on_the_bmcs(operator: Operator) -> None:
-    jobs = [{"arg": ["db2"]}, {"arg": ["db1"]}]
-    operator.nodes.answers |= {"pacemaker_move": {}, "pacemaker_fence": {}, "saltutil_is_running": both(jobs)}
-    for told in (operator.runner.switchover()["error"], operator.drill(yes=True)["error"]):
-        assert "the job goes on" in told and "exchange" not in told
+def test_a_job_that_goes_on_is_not_taken_back(operator: Operator) -> None:
+    operator.nodes.answers |= {"pacemaker_move": {}, "saltutil_is_running": both([{"arg": ["db2"]}])}
+    assert "the job goes on" in operator.runner.switchover()["error"]
     assert "pacemaker.clear" not in operator.nodes.questions
 
 
-def test_a_drill_whose_node_goes_off_itself_says_that_the_bmcs_may_be_exchanged(operator: Operator) -> None:
-    operator.nodes.answers["pacemaker_fence"] = {}
-    told = operator.drill(yes=True)["error"]
-    assert "db1 was to fence db2, and no result has come from it" in told
-    assert "exchange `hadb:nodes:db1:bmc:address` and `hadb:nodes:db2:bmc:address`" in told
-
-
-def test_a_drill_without_leave_or_without_a_fit_standby_cuts_nothing(operator: Operator) -> None:
-    assert "`salt-run hadb.drill yes=True`" in operator.drill()["result"]
+def test_a_drill_without_a_fit_standby_cuts_nothing(operator: Operator) -> None:
     operator.foreseen(BANNED)
     assert "db2 cannot take over" in operator.drill(yes=True)["error"]
     assert operator.done == []
-
-
-def test_a_drill_stops_where_the_first_node_does_not_come_back(
-    operator: Operator, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setitem(inspect.getclosurevars(operator.drill).nonlocals["verb"].__globals__, "BOOTED", 0)
-    monkeypatch.setattr(hadb_pair, "BACK", 0)
-    operator.nodes.answers["pacemaker_takeover"] = both(BANNED)
-    assert "db2 cannot take over" in operator.drill(yes=True)["error"]
-    assert [name for name, _ in operator.done].count("pacemaker.fence") == 1
 
 
 BACKUP = {"found": "a backup on db1", "remedy": "wait for it"}
@@ -565,11 +536,3 @@ def test_each_forced_move_says_that_it_has_ended_a_backup(operator: Operator) ->
         assert "has ended a backup on db1" in moved["warning"]
     moves = [how["kwarg"]["force"] for name, _, how in operator.nodes.asked if name == "pacemaker.move"]
     assert moves == [True] * 3
-
-
-@pytest.mark.parametrize("force", [False, True])
-def test_a_drill_minds_a_backup_that_began_during_its_first_half(operator: Operator, force: bool) -> None:
-    operator.nodes.answers["dbbackup_running"] = [both({}), both(BACKUP)]
-    said = operator.drill(yes=True, force=force)
-    assert "a backup on db1" in (said["warnings"][0] if force else said["error"])
-    assert (("pacemaker.fence", ["db1"]) in operator.done) == force

@@ -14,6 +14,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from drilled_site import DrilledSite
 from fake_master import both, healthy
 
 import hadb_interrupts
@@ -24,7 +25,7 @@ ANSWERS = {
     **dict.fromkeys(
         ("pacemaker_move", "pacemaker_standby", "pacemaker_online", "pacemaker_settled"), SETTLED
     ),
-    **dict.fromkeys(("dbinstance_drain", "pacemaker_fence", "file_remove", "corosync_reload"), None),
+    **dict.fromkeys(("dbinstance_drain", "file_remove", "corosync_reload"), None),
     **dict.fromkeys(("hadb_half_installed", "file_file_exists"), {"ret": False}),
     **dict.fromkeys(("dbbackup_running", "dbinstance_pending"), {}),
     **dict.fromkeys(("corosync_minion_public_key", "corosync_authkey_import", "test_ping"), "key"),
@@ -35,7 +36,7 @@ ANSWERS = {
     "dbbackup_offsite": {"saved": "a1", "snapshots": {}},
 }
 CHANGES = {
-    *("pacemaker.move", "pacemaker.standby", "pacemaker.online", "pacemaker.fence", "file.remove"),
+    *("pacemaker.move", "pacemaker.standby", "pacemaker.online", "file.remove"),
     *("corosync.authkey_import", "corosync.reload", "dbinstance.settle", "dbbackup.offsite"),
 }
 # File, runner, arguments, and the command that an interruption names.
@@ -50,7 +51,6 @@ COMMANDS = [
     ("operate", "maintain", {"node": "db1"}, "hadb.maintain db1`"),
     ("operate", "maintain", {"node": "db2", "done": True}, "hadb.maintain db2 done=True`"),
     ("operate", "pending", {"apply": True}, "hadb.pending apply=True`"),
-    ("drill", "drill", {"yes": True}, "hadb.drill yes=True`"),
     ("rotate", "rotate", {"key": True}, "hadb.rotate key=True`"),
     ("backup", "offsite", {}, "hadb.status db1`"),
 ]
@@ -121,6 +121,15 @@ def test_a_signal_in_any_job(
             jid, function = changes[-1]
             assert function in said["error"] and f"jobs.lookup_jid {jid}`" in said["follow"]
             assert then in said["then"]
+
+
+def test_an_interrupted_drill_says_that_its_fault_ends_by_itself(master: Master, monkeypatch) -> None:
+    site = DrilledSite(master.nodes, monkeypatch)
+    master.runner("drill", "drill")(steps="cable-db2-1", yes=True)
+    master.signal_at = master.nodes.questions.index("hadrill.notice") + 1
+    said = master.runner("drill", "drill")(steps="cable-db2-1", yes=True)
+    assert "ends by itself within 30 s" in said["then"] and "`salt -L db1,db2 hadrill.stop`" in said["then"]
+    assert (said["retcode"], site.faulty) == (130, {"db2"})
 
 
 def test_a_dry_run_has_changed_nothing(master: Master) -> None:

@@ -17,6 +17,7 @@ WELL = {
     "vips": {"10.20.0.50": "db1", "10.20.0.51": "db1"},
     "fencing": {"fence-db1": "db2", "fence-db2": "db1"},
     "fencing_proven": {},
+    "drill": [],
     "waits_for": [],
     "failures": [],
     "holds": [],
