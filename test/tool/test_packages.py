@@ -178,6 +178,13 @@ def test_the_way_back_to_the_release_and_forth_again_loses_no_policy(node: Node,
     assert node.forbidden() == {"pacemaker", "cron"}
 
 
+def test_after_the_releases_removal_one_command_gives_the_policy_back(node: Node) -> None:
+    node.type(SITES["file"])
+    node.converge(guard=True)
+    node.type(f"rm {POLICY}; dpkg-divert --local --rename --remove {POLICY}")
+    assert node.forbidden() == {"cron"}
+
+
 @pytest.mark.parametrize("site", ["file", "alternative"])
 def test_removal_gives_back_what_the_release_has_overwritten(node: Node, site: str) -> None:
     node.type(f"{SITES[site]}\n{AS_RELEASED}")

@@ -122,6 +122,19 @@ def test_a_disk_that_does_not_take_the_changes_is_a_failure():
     assert ret["result"] is False and "may be lost" in ret["comment"] and "no formula" in ret["comment"]
 
 
+def test_a_dry_run_names_a_running_dpkg_and_a_real_one_gives_up_in_the_end(monkeypatch):
+    monkeypatch.setattr("hadb_core.ops.apt.lock_holder", lambda: "dpkg (process 7)")
+    monkeypatch.setattr("hadb_core.ops.apt.polls", lambda *_, **__: [0])
+    predicted = states(FakeMaster(), test=True).packages_whole("x")
+    assert (predicted["result"], predicted["changes"]) == (True, {})
+    assert "wait for dpkg (process 7)" in predicted["comment"]
+    module, told = states(FakeMaster()), []
+    module.host = lambda _dunders: Host(progress=told.append)
+    real = module.packages_whole("x")
+    assert real["result"] is False and "in vain for dpkg (process 7)" in real["comment"]
+    assert told == ["waiting up to 600 s for dpkg (process 7)"]
+
+
 def test_a_half_installed_node_is_finished_once(monkeypatch):
     half = [True]
     monkeypatch.setattr("hadb_core.ops.apt._LOCKS", ())
