@@ -12,7 +12,7 @@ import chroots
 import pytest
 from database_chroot import ENVIRONMENT, REPO
 
-from documents import document
+from documents import document  # type: ignore[import-not-found]
 
 POLICY = "/usr/sbin/policy-rc.d"
 BACKUPS = "/var/cache/salt/minion/file_backup"
