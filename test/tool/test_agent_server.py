@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import signal
@@ -23,6 +24,8 @@ from agent_chroot import (
 from chroots import SERVERS
 from database_agent import MADE_FOR, Database
 
+from hadb_core.database import db_open_files
+
 pytestmark = pytest.mark.timed
 
 
@@ -39,6 +42,14 @@ def test_a_server_is_started_asked_and_stopped(db: Database) -> None:
     log = (db.node.work / "log/error.log").read_text()
     assert "Shutdown complete" in log
     assert db.reported() == ""
+
+
+def test_a_server_that_may_not_raise_its_limit_has_all_the_files_that_it_can_get(db: Database) -> None:
+    in_a_container = ["prlimit", "--nofile=1024:15000", "setpriv", "--bounding-set=-sys_resource"]
+    assert db.inside([*in_a_container, db.agent, "start"], environment("server", db.parameters)).returncode == SUCCESS
+    in_force = json.loads(db.node.sql(db_open_files.IN_FORCE))
+    assert in_force["open_files_limit"] == 15000
+    assert not list(db_open_files.lacking({"max_connections": "4096"}, db.node.flavour, in_force))
 
 
 def test_ocf_tester_passes_server(db: Database) -> None:

@@ -58,6 +58,7 @@ ORDINARY: dict[str, Any] = {
     "server_id": 7,
     "transaction-isolation": "read-committed",
     "sql_mode": "traditional",
+    "max_join_size": 1,  # would refuse the trial's own query
 }
 
 
@@ -126,6 +127,8 @@ def test_what_the_server_would_not_heed_is_refused_with_lines_that_it_accepts(no
         "max_connections": 5 if node.flavour == "mariadb" else 4096,  # raised without a warning
         "innodb_io_capacity": 5000,  # cut down when InnoDB starts
         "innodb_io_capacity_max": 1000,
+        "open_files_limit": 15000,
+        "innodb_open_files": 900000,
         "loose-wait_timout": 60,
     }
     done = _configured(node, **unheeded)
@@ -133,7 +136,9 @@ def test_what_the_server_would_not_heed_is_refused_with_lines_that_it_accepts(no
     assert "boolean value 'noarg_present' was" in done["comment"]
     assert "unknown variable 'loose_wait_timout'" in done["comment"]
     lines = dict(re.findall(r"write `([\w-]+): (\w+)`", done["comment"]))
+    assert int(lines["innodb_open_files"]) < 900000
     assert lines == {
+        "innodb_open_files": lines["innodb_open_files"],
         "skip_name_resolve": "true",
         "max-allowed-packet": "1073741824",
         "innodb_io_capacity": "1000",
@@ -184,16 +189,15 @@ def test_galeras_settings_are_tried_like_any_other(node: Node) -> None:
 
 def test_a_secret_setting_reaches_the_server_and_nobody_else(node: Node) -> None:
     secret, file = "canary#4711", node.work / "etc/my.cnf"
-    node.pillar = {
-        "hadb": {"database": {"settings": {"loose-some.token": secret, "no_such_token": secret * 90}}}
-    }
-    hidden = {"loose-some.token": "(hidden)"}
-    told = [_configured(node, test, **hidden) for test in (True, False)]
-    assert told[1]["result"] and f'loose_some.token = "{secret}"' in file.read_text()
+    name = "wsrep_sst_auth" if node.flavour == "mariadb" else "loose_component.token"
+    unknown = dict.fromkeys(("no_such_token", "loose-other_token"), secret * 90)
+    node.pillar = {"hadb": {"database": {"settings": {name: secret, **unknown}}}}
+    told = [_configured(node, test, **{name: "(hidden)"}) for test in (True, False)]
+    assert told[1]["result"] and f'{name} = "{secret}"' in file.read_text()
     assert node.run(["runuser", "-u", "nobody", "--", "cat", FILE], check=False).returncode
     assert secret in node.run(["runuser", "-u", "mysql", "--", "cat", FILE]).stdout
-    told += [_configured(node, no_such_token="(hidden)"), _configured(node)]
-    assert "no_such_token" in told[2]["comment"] and secret not in file.read_text()
+    told += [_configured(node, **dict.fromkeys(unknown, "(hidden)")), _configured(node)]
+    assert all(key in told[2]["comment"] for key in unknown) and secret not in file.read_text()
     assert "canary" not in str(told)
 
 

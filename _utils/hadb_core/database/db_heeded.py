@@ -25,9 +25,10 @@ _FOR_LATER_SERVERS = frozenset(
         "ignore_db_dirs",
     }
 )
-# What a trial cuts down that got too few files itself: it has the limit of the minion.
-_BY_FILES = frozenset({db_open_files.CONNECTIONS, db_open_files.TABLES})
-_ONLY_BY_FILES = frozenset({db_open_files.LIMIT, "table_open_cache_instances", "innodb_open_files"})
+# What a trial cuts down that has got too few files itself, since it has the minion's limit: with fewer than it needs,
+# and with fewer than it has asked for.
+_CUT_BY_NEED = frozenset({db_open_files.CONNECTIONS, db_open_files.TABLES})
+_CUT_BY_LIMIT = frozenset({"table_open_cache_instances", "innodb_open_files"})
 # The blocks that servers round sizes to, in bytes.
 _LEAST_BLOCK, _LARGEST_BLOCK = 512, 8 << 20
 _FRACTION = re.compile(r"\d+\.\d+")
@@ -87,14 +88,18 @@ def replaced(
 
     Whether the real server gets its files is for :mod:`~hadb_core.database.db_open_files` to say.
     """
-    lacked_files = _number(reported.get(db_open_files.LIMIT, "")) < db_open_files.needed(settings, flavour)
+    files = _number(reported.get(db_open_files.LIMIT, ""))
+    excused: set[str] = set()
+    if files < db_open_files.needed(settings, flavour):
+        excused |= _CUT_BY_NEED | _CUT_BY_LIMIT
+    if files < _number(settings.get(db_open_files.LIMIT, "")):
+        excused |= _CUT_BY_LIMIT
     return {
         name: f"{db_settings.WHERE}:{keys[name]}: the server takes {taken} instead of "
         f"{secret_values.shown(name, settings[name])}; write `{keys[name]}: {taken}`"
         for name, wanted, taken in _differences(reported, settings)
-        if name in keys
-        and name not in _ONLY_BY_FILES
-        and not (lacked_files and name in _BY_FILES and taken < wanted)
+        # A server that needs more files takes more.
+        if name in keys and name != db_open_files.LIMIT and not (name in excused and taken < wanted)
     }
 
 

@@ -9,7 +9,7 @@ from scenario.scenario import Scenario
 from scenario.stage import Stage
 
 _FILE = "/etc/hadb/my.cnf"
-_WRONG = {"hadb:database:settings:max_conections": 500}
+_WRONG = {"hadb:database:settings:max_conections": 500, "hadb:database:settings:slow_query_log": "yes"}
 
 
 def misspell_a_setting(stage: Stage) -> None:
@@ -19,7 +19,7 @@ def misspell_a_setting(stage: Stage) -> None:
     with saying(lab, _WRONG):
         for node in lab.nodes:
             (why,) = failed(lab.sls(node, "hadb.database.config")).values()
-            assert "max_conections" in str(why), why
+            assert "max_conections" in str(why) and "slow_query_log: true" in str(why), why
     assert [lab.ask(node, f"cat {_FILE}").stdout for node in lab.nodes] == before
     lab.ask(stage.active, f"crm node standby {stage.active}")
     stage.wait_home(stage.passive)

@@ -113,6 +113,19 @@ def test_what_only_a_start_refuses_is_found_by_a_start(judged: Callable[..., lis
     assert len(judged(server.run_all, start=False)) == 1 and server.asked == ["ask"]
 
 
+def test_a_value_in_force_that_the_server_replaces_is_refused_but_makes_no_node_unfit(judged) -> None:
+    def run_all(_argv: list[str], **_: Any) -> dict[str, Any]:
+        return {
+            "retcode": 0,
+            "stdout": "Variables\n---------- -----\ninnodb-buffer-pool-size 5242880\n",
+            "stderr": "",
+        }
+
+    assert judged(run_all, start=False, strict=False) == []
+    (fault,) = judged(run_all, start=False)
+    assert fault.endswith("the server takes 5242880 instead of 32M; write `innodb_buffer_pool_size: 5242880`")
+
+
 def test_buffers_are_compared_with_the_memory_of_the_node(judged: Callable[..., list[str]]) -> None:
     (fault, _) = judged(Server().run_all, memory="MemFree: 1 kB\nMemTotal:   32768 kB\n")
     assert fault == snapshot(
