@@ -50,6 +50,7 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
         (folder / "preview.yaml").write_text(yaml.safe_dump(foreseen, width=1000))
         assert foreseen.get("refused") == [], foreseen
         assert any(one.startswith("group ") for one in foreseen["goes"]), foreseen
+        assert any(one.startswith("volume group db-vg system ID: db") for one in foreseen["kept"]), foreseen
         assert _servers(lab) == servers and lab.epoch()
 
         done = lab.verb(

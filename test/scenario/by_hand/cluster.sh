@@ -30,6 +30,11 @@ quorum {
 }
 logging {
     to_syslog: yes
+    debug: off
+    logger_subsys {
+        subsys: QUORUM
+        debug: off
+    }
 }
 EOF
 systemctl enable --now corosync pacemaker 2>/dev/null

@@ -5,6 +5,7 @@ import inspect
 import pytest
 import salt.utils.args
 from fake_master import GOOD, both, healthy
+from test_preflight import blank
 
 import hadb_clusters
 import hadb_watch
@@ -37,6 +38,7 @@ ACTS = {
 READS = {
     "corosync.pending": {"changes": {}, "version": "3.1.9"},
     "corosync.minion_public_key": "key",
+    "corosync.authkey_fingerprint": "f00",
     "dbbackup.running": {},
     "hadb.version": GOOD,
     "saltutil.refresh_pillar": True,
@@ -68,6 +70,14 @@ def changes(monkeypatch, tmp_path):
         ):
             return nodes.cmd(minions, function, **how)
         said = how["kwarg"] or {}
+        # The preview of an adoption goes on after these two.
+        if how["arg"] == ["hadb.cluster.adoption_foreseen"] and said["test"]:
+            return both({"ret": {"a": {"result": None}}, "retcode": 0})
+        if how["arg"] == [["system", "luns", "sbd", "bmc", "cipher_zero"]]:
+            stamp, facts = nodes._stamped({}), blank()
+            for known in facts.values():
+                known["system"]["digest"] = stamp["digest"]
+            return {node: {"ret": known | stamp, "retcode": 0} for node, known in facts.items()}
         raise (
             Read
             if function.startswith(ONLY_READS) or said.get("test") or said.get("apply") is False
