@@ -4,6 +4,8 @@ import inspect
 
 import pytest
 import salt.utils.args
+from drilled_site import SURVEY
+from facts import READY
 from fake_master import GOOD, both, healthy
 from test_preflight import blank
 

@@ -68,7 +68,7 @@ def test_no_python_looks_an_own_execution_function_up():
 CARRIED_OUT = {
     "_states/dbnode.py": "server_node",
     "_states/dbtls.py": "server_tls",
-    "_states/hadb.py": "system",
+    "_states/hadb.py": "apt",
     "corosync/corosync_authkey.py:plan_node": "corosync_key",
     "database/db_config.py": "server_node",
     "database/db_datadir.py": "server_instance",
