@@ -5,9 +5,9 @@ from typing import Any
 
 import hadb_look
 from hadb_core import arguments
-from hadb_core.ops import apt, existing_cluster, history, network, node, support_data, survey
+from hadb_core.ops import apt, existing_cluster, history, leases, network, node, support_data, survey
 from hadb_core.ops import facts as facts_ops
-from hadb_core.orch import due
+from hadb_core.orch import due, lease
 from hadb_core.settings import Document
 from hadb_minion import host
 
@@ -32,7 +32,10 @@ def document() -> Document:
 
 
 def look(
-    code: dict[str, str] | None = None, pillar: dict[str, Any] | None = None, saltenv: str | None = None
+    code: dict[str, str] | None = None,
+    pillar: dict[str, Any] | None = None,
+    saltenv: str | None = None,
+    turn: lease.Claim | None = None,
 ) -> due.Look | list[str]:
     """
     Internal. Return all that ``hadb.orch`` asks of a node on which nothing is left to do. Nothing is changed.
@@ -43,6 +46,8 @@ def look(
         As for ``hadb.facts``.
     saltenv
         That of the run. Nothing is predicted unless it is where this minion finds the formula by itself.
+    turn
+        As for ``hadb.facts``. If the claim is refused, nothing else is looked at.
 
     While other states run, the result is that of ``state.running``.
 
@@ -52,7 +57,25 @@ def look(
 
         salt 'db*' hadb.look
     """
-    return hadb_look.look(globals(), code, pillar, saltenv)
+    return hadb_look.look(globals(), code, pillar, saltenv, turn)
+
+
+def turn(claim: lease.Claim, give_back: bool = False) -> lease.Answer:
+    """
+    Internal. Take or renew this node's lease of the turn for a run of a master, and say who else has it.
+
+    claim
+        What the run says of itself.
+    give_back
+        End that run's lease instead.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 hadb.turn '{who: me, lock: mine, number: 1.0, has_begun: false, is_urgent: false}' give_back=True
+    """
+    return leases.turn(host(globals()), claim, give_back)
 
 
 def faults() -> list[str]:
@@ -208,7 +231,9 @@ def adoption() -> dict[str, list[str]]:
     return existing_cluster.adoption(host(globals()))
 
 
-def facts(topics: Sequence[str], pillar: Mapping[str, Any] | None = None) -> facts_ops.Facts:
+def facts(
+    topics: Sequence[str], pillar: Mapping[str, Any] | None = None, turn: lease.Claim | None = None
+) -> facts_ops.Facts:
     """
     Internal. Return what this node knows about the given topics.
 
@@ -219,6 +244,8 @@ def facts(topics: Sequence[str], pillar: Mapping[str, Any] | None = None) -> fac
         ``unbuilt``, ``ports`` (which both nodes have to be asked for at once).
     pillar
         What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
+    turn
+        A claim as for ``hadb.turn``, which is made first. Its answer is added as ``turn``.
 
     Each topic's value is its facts, or ``{"error": text}`` when it could not be read. Added are ``digest``, the
     fingerprint of the pillar that they were read by, and ``release``, that of hadb on this node.
@@ -229,7 +256,7 @@ def facts(topics: Sequence[str], pillar: Mapping[str, Any] | None = None) -> fac
 
         salt '*' hadb.facts '[system, luns]'
     """
-    return facts_ops.facts(host(globals()), topics, pillar)
+    return facts_ops.facts(host(globals()), topics, pillar, turn)
 
 
 def answering(addresses: list[str]) -> dict[str, str | None]:

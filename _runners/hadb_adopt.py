@@ -10,7 +10,6 @@ import hadb_remote
 import hadb_salt
 import hadb_watch
 from hadb_core.adoption import items
-from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.ops import cib_adoption
 from hadb_core.orch import preflight
@@ -68,7 +67,7 @@ def adopt(first: str, second: str, to: str = "", yes: bool = False, test: bool =
     if test or not yes:
         return foreseen
     minions = documents.minion_ids(settings).values()
-    turn.take(turn.path(__opts__["cachedir"], minions), within=0)
+    master.take_turn(__opts__)
     hadb_interrupts.leaves(
         f"there may be no failover until `salt-run hadb.adopt {first} {second} yes=True` has finished the adoption"
     )

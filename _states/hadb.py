@@ -4,20 +4,18 @@
 inside an orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 """
 
-from pathlib import Path
 from typing import Any, cast
 
 import hadb_adoption
+import hadb_turn
 from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
-from hadb_core.effects import turn
 from hadb_core.errors import HadbError
 from hadb_core.findings import report
 from hadb_core.ops import apt, cib_adoption, corosync, corosync_key, facts, service_policy, system
 from hadb_core.ops import node as node_ops
 from hadb_core.orch import due, open_ports, preflight, progress, proofs, remote, step
 from hadb_core.outcome import StateResult, carry_out, converge
-from hadb_core.pillar import document as documents
 from hadb_core.plan import Plan, Step
 from hadb_minion import host
 from hadb_remote import master_of
@@ -63,13 +61,14 @@ def pillar_valid(name: str) -> StateResult:
 
 def turn_taken(name: str, beacon: bool = False) -> StateResult:
     """
-    No other ``hadb.orch`` runs for this cluster on this master: one that does is waited for, up to half an hour.
+    No other run of hadb changes this cluster: one that does is waited for, up to half an hour.
 
     beacon
         Makes Salt call ``hadb.mod_beacon`` after the last state, also after a failure. That ends the turn, which a reactor's
         process would otherwise keep. The state must have no requisite then.
 
-    The turn also ends with the process of the run, even when that is killed.
+    A run of another master is noticed, and waited for, by the next state that asks the nodes. If this run is killed,
+    its turn ends at once for this master, and within 90 seconds for others.
 
     .. code-block:: yaml
 
@@ -78,9 +77,10 @@ def turn_taken(name: str, beacon: bool = False) -> StateResult:
             - beacon: True
     """
     try:
+        master = master_of(globals())
         # A runner that has the turn keeps it from one orchestration to the next.
-        __context__[_OWNS_TURN] = not turn.is_mine(_lock())
-        waited_for = turn.take(_lock(), _TURN)
+        __context__[_OWNS_TURN] = not hadb_turn.of(master.nodes().values())
+        waited_for = master.take_turn(__opts__, _TURN)
     except HadbError as error:
         return _ret(name, False, str(error))
     return _ret(name, True, f"Waited for {waited_for}" if waited_for else "No other run is under way")
@@ -100,14 +100,10 @@ def mod_beacon(name: str, sfun: str = "turn_taken", beacon: bool = True) -> Stat
     """
     try:
         if __context__.get(_OWNS_TURN, True):
-            turn.give_back(_lock())
+            hadb_turn.give_back(__opts__, master_of(globals()).nodes().values())
     except HadbError as error:
         return _ret(name, False, str(error))
     return _ret(name, True, "The next run may begin")
-
-
-def _lock() -> Path:
-    return turn.path(__opts__["cachedir"], documents.minion_ids(master_of(globals()).document()).values())
 
 
 def apt_idle(name: str) -> StateResult:

@@ -73,8 +73,9 @@ def noted(verb: str) -> Iterator[None]:
 
 def check() -> None:
     """Raise :class:`Interrupted` if a signal has come."""
-    # A fork, such as the run of `hadb.deploy`, is to go on.
-    if _run and _run.signal and _run.process == os.getpid():
+    # A fork, such as the run of `hadb.deploy`, is to go on. So is the thread that renews the turn.
+    is_main = threading.current_thread() is threading.main_thread()
+    if _run and _run.signal and _run.process == os.getpid() and is_main:
         raise _run.end()
 
 
@@ -90,6 +91,11 @@ def leaves(remaining: str) -> None:
     """Say what an interruption from now on leaves undone, with the command that does it."""
     if _run:
         _run.remaining = remaining
+
+
+def because(error: str) -> Interrupted:
+    """Return what ends a runner for another reason than a signal, past all code that waits or tries again."""
+    return Interrupted({"error": error, **({"then": _run.remaining} if _run and _run.remaining else {})}, 1)
 
 
 def _write(text: str) -> None:

@@ -1,7 +1,9 @@
 """How the master sends a job to minions, and for how long it waits. ``hadb_remote.Master`` decides what is sent."""
 
 import contextlib
+import copy
 import json
+import threading
 import time
 from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
 from typing import Any
@@ -41,7 +43,23 @@ class Jobs:
     """The master's way to its minions; ``opts`` are the master's."""
 
     def __init__(self, opts: Mapping[str, Any]) -> None:
-        self._opts = opts
+        self._opts, self._called_off = opts, threading.Event()
+
+    def until(self, event: threading.Event) -> "Jobs":
+        """Return a way to the minions that waits for no answer once an event is set."""
+        jobs = copy.copy(self)
+        jobs._called_off = event
+        return jobs
+
+    def post(self, minions: Collection[str], function: str, kwarg: Mapping[str, Any]) -> None:
+        """Send a job and wait for no answer. It is sent also after Ctrl-C."""
+        try:
+            with closing(salt.client.get_local_client(self._opts["conf_file"])) as client:
+                client.run_job(
+                    list(minions), function, tgt_type="list", kwarg=dict(kwarg), timeout=_BRIEF["timeout"]
+                )
+        except salt.exceptions.SaltClientError as error:
+            raise MasterDown from error
 
     def send(
         self,
@@ -50,6 +68,7 @@ class Jobs:
         arg: Sequence[Any] = (),
         kwarg: Mapping[str, Any] | None = None,
         quick: bool = False,
+        metadata: Mapping[str, str] | None = None,
     ) -> remote.Answers[Any]:
         """Call a function on ``{node: minion id}``, and return every answer and every failure by node.
 
@@ -57,6 +76,8 @@ class Jobs:
             Give up a silent minion when it takes twice as long as the others, after 4 seconds at the earliest; after
             15 while no answer has come from a running cluster, or where that cluster is healthy. If no minion
             answers, the wait is 45 seconds, as without ``quick``.
+        metadata
+            What ``saltutil.running`` shows of the job besides.
 
         States that meet others on a minion wait for these, for up to half an hour.
         """
@@ -64,6 +85,8 @@ class Jobs:
         known = [minion for minion in nodes.values() if minion in accepted or not accepted]
         patience = _PATIENT_WITH_STATES if function == "state.sls" else _PATIENT
         how = {"arg": list(arg), "kwarg": kwarg, "tgt_type": "list", **patience}
+        if metadata:
+            how["metadata"] = metadata
         ask = self._in_time if quick else self._after_other_states
         try:
             returned = ask(known, function, **how) if known else {}
@@ -162,7 +185,9 @@ class Jobs:
         """
         with closing(salt.client.get_local_client(self._opts["conf_file"])) as client:
             job = hadb_interrupts.about_to_send(interruption.Job(function, list(minions), kwarg or {}))
-            sent = client.run_job(list(minions), function, arg, kwarg=kwarg, listen=True, **how)
+            # Not left in `how`: Salt would put it on its own questions about the job too.
+            marks = {"metadata": how.pop("metadata")} if "metadata" in how else {}
+            sent = client.run_job(list(minions), function, arg, kwarg=kwarg, listen=True, **marks, **how)
             if not sent:
                 return
             job.jid = sent["jid"]
@@ -172,6 +197,8 @@ class Jobs:
                 for answer in answers:
                     if answer:
                         job.answered.update(minion for minion, result in answer.items() if "ret" in result)
+                    elif self._called_off.is_set():
+                        return
                     else:
                         hadb_interrupts.check()
                         time.sleep(_POLL)

@@ -6,8 +6,8 @@ from typing import Any
 import hadb_handshake
 from hadb_core import VERSION, resources
 from hadb_core.findings import is_error
-from hadb_core.ops import corosync, corosync_key, facts
-from hadb_core.orch import due, remote
+from hadb_core.ops import corosync, corosync_key, facts, leases
+from hadb_core.orch import due, lease, remote
 from hadb_core.pillar import document as documents
 from hadb_core.process import asking_once
 from hadb_minion import Minion
@@ -23,17 +23,21 @@ def look(
     code: dict[str, str] | None,
     pillar: dict[str, Any] | None,
     saltenv: str | None,
+    turn: lease.Claim | None = None,
 ) -> due.Look | list[str]:
     """Return what ``hadb.look`` describes. ``dunders`` is ``globals()`` of the execution module."""
+    claimed: due.Look = {"turn": leases.turn(Minion(dunders).host(), turn)} if turn else {}
+    if turn and claimed["turn"].get("is_granted") is False:
+        return claimed
     version = hadb_handshake.version(dunders, code)
     if version["outdated"] or version["stale"]:
-        return {"release": ""}
+        return {"release": "", **claimed}
     other_states: list[str] = dunders["__salt__"]["state.running"]()
     if other_states:
         return other_states
     with asking_once(*_STEADY), documents.overlaid(dunders["__pillar__"], pillar):
         found = _look(dunders, pillar, saltenv)
-    return found["states"] if remote.rival(found.get("states")) else found
+    return found["states"] if remote.rival(found.get("states")) else found | claimed
 
 
 def _look(dunders: Mapping[str, Any], pillar: dict[str, Any] | None, saltenv: str | None) -> due.Look:

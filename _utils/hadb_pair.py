@@ -9,13 +9,15 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ParamSpec, TypeVar, cast
 
+import hadb_turn
+
+import hadb_interrupts
 import hadb_remote
 import hadb_watch
 from hadb_core import notices, resources, waiting
 from hadb_core.backup.store import holder
 from hadb_core.checks import table
 from hadb_core.corosync import quorum
-from hadb_core.effects import turn
 from hadb_core.effects.outage import Outage
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import (
@@ -116,7 +118,8 @@ class Pair:
     asks
         False where Pacemaker need not run. Then only the pillar is known, and :meth:`do` needs its ``through``.
     is_emergency
-        Go on without a node whose minion runs other code of hadb, as if that minion were down.
+        Go on without a node whose minion runs other code of hadb, as if that minion were down, and
+        beside a job that an interrupted command has left.
     """
 
     def __init__(
@@ -136,7 +139,7 @@ class Pair:
         if not self._minions:
             raise HadbError("\n".join(self._master.faults()))
         if alone:
-            turn.take(turn.path(self._opts["cachedir"], self._minions.values()), within=0)
+            self._master.take_turn(opts, is_urgent=is_emergency)
         if not asks:
             return
         answers = self._asked(moves)
@@ -394,6 +397,9 @@ class Pair:
             with contextlib.suppress(HadbError):
                 self.salt(node, "test.ping")
                 break
+        # A boot has ended the node's lease, and the other node may be the next to go.
+        if turn := hadb_turn.of(self._minions.values()):
+            turn.renew()
         return str(foreseen["node"])
 
     def do(
@@ -421,7 +427,10 @@ class Pair:
 
     def salt(self, through: str, function: str, *arg: Any, **kwarg: Any) -> Any:
         """Call one of Salt's own functions on a node. It fails as :meth:`do` does."""
-        answered = self._master.send(function, arg, kwarg, {through: self._minions[through]})
+        try:
+            answered = self._master.send(function, arg, kwarg, {through: self._minions[through]})
+        except hadb_turn.Lost as lost:
+            raise hadb_interrupts.because(str(lost)) from None
         if answered.failed:
             why = answered.failed[through]
             silent = StillRunning if why["error"] == remote.GOES_ON else Silent

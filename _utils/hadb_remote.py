@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
+import hadb_turn
 import salt.fileserver
 import salt.loader
 import salt.minion
@@ -17,7 +18,7 @@ import hadb_jobs
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import MINION, MODULES, SILENT, Error, Finding
 from hadb_core.host import RemoteOperation
-from hadb_core.orch import due, preflight, prerequisites, remote
+from hadb_core.orch import due, interruption, lease, preflight, prerequisites, remote
 from hadb_core.pillar import document as documents
 from hadb_minion import CLUSTER, OF_A_RUNNER, Minion
 
@@ -68,6 +69,21 @@ class Master:
             raise Refused("\n".join(self.faults()))
         return documents.minion_ids(document)
 
+    def take_turn(self, opts: Mapping[str, Any], within: float = 0, is_urgent: bool = False) -> str:
+        """Keep other runs off the cluster, until the runner returns or ``hadb_turn.give_back`` is called.
+
+        opts
+            The runner's or the state's ``__opts__``.
+        within
+            Seconds to wait for another run.
+        is_urgent
+            Do not wait for the jobs that an earlier run has left, and go on where no node can keep the lease.
+
+        Returns which run of this master was waited for. Those of other masters show with the next :meth:`facts` or
+        :meth:`look`, or before the first job that changes something. Each of these raises Refused then.
+        """
+        return hadb_turn.take(opts, self._jobs, self.nodes(), within, is_urgent)
+
     def send(
         self,
         function: str,
@@ -86,7 +102,12 @@ class Master:
         recent = self._own.context.get(_RECENT, {})
         if not arg and function in recent:
             return remote.Answers(recent.pop(function), {})
-        return self._jobs.send(nodes or self.nodes(), function, arg, kwarg, quick)
+        nodes = nodes or self.nodes()
+        turn = hadb_turn.of(nodes.values())
+        if not turn or not interruption.Job(function, [], kwarg or {}).is_change:
+            return self._jobs.send(nodes, function, arg, kwarg, quick)
+        turn.before_change()
+        return self._jobs.send(nodes, function, arg, kwarg, quick, {lease.JOB_MARK: turn.who})
 
     def ask(
         self, operation: RemoteOperation[_Arguments, _Result], nodes: Nodes | None = None
@@ -109,9 +130,18 @@ class Master:
 
     def look(self, nodes: Nodes) -> remote.Answers[due.Look]:
         """Return what tells whether a run has anything to do."""
-        return self.send(
-            "hadb.look", kwarg={"code": self._checksums(_KINDS), **self.run_options()}, nodes=nodes
-        )
+
+        def ask(claim: lease.Claim | None) -> tuple[remote.Answers[due.Look], hadb_turn.Answers]:
+            given = {
+                "code": self._checksums(_KINDS),
+                **self.run_options(),
+                **({"turn": claim} if claim else {}),
+            }
+            answered = self.send("hadb.look", kwarg=given, nodes=nodes)
+            return answered, _without_turn(answered.found)
+
+        turn = hadb_turn.of(nodes.values())
+        return turn.with_question(ask) if turn else ask(None)[0]
 
     def remember(self, operation: RemoteOperation[..., _Result], answers: Mapping[str, _Result]) -> None:
         """Let a later step of this run use what the nodes have just told. Each answer counts once."""
@@ -137,8 +167,17 @@ class Master:
         recent = self._own.context.get(_RECENT, {}).pop(_FACTS, None)
         if recent and all(topic in known for known in recent.values() for topic in topics):
             return dict(recent)
-        answered = self._facts_of(self.nodes(), topics, quick)
-        other_code = self._mend_and_ask_again(answered, topics, quick, upgrades)
+        nodes = self.nodes()
+
+        def ask(
+            claim: lease.Claim | None,
+        ) -> tuple[tuple[remote.Answers[Any], dict[str, Error]], hadb_turn.Answers]:
+            answered = self._facts_of(nodes, topics, quick, claim)
+            other_code = self._mend_and_ask_again(answered, topics, quick, upgrades, claim)
+            return (answered, other_code), _without_turn(answered.found)
+
+        turn = hadb_turn.of(nodes.values())
+        answered, other_code = turn.with_question(ask) if turn else ask(None)[0]
         found = {node: known for node, known in answered.found.items() if node not in other_code}
         if preflight.clock_gap(found) > preflight.MAX_SKEW:
             found = self._with_clocks_read_again(found)
@@ -196,12 +235,21 @@ class Master:
         # Without a new pillar a minion goes on with that which it had when it started.
         return self._sync(nodes or self.nodes(), refresh=True)
 
-    def _facts_of(self, nodes: Nodes, topics: list[str], quick: bool) -> remote.Answers[Any]:
+    def _facts_of(
+        self, nodes: Nodes, topics: list[str], quick: bool, claim: lease.Claim | None
+    ) -> remote.Answers[Any]:
         given = {key: value for key, value in self.run_options().items() if key == "pillar"}
+        if claim:
+            given["turn"] = claim
         return self.send(_FACTS, [topics], given or None, nodes, quick)
 
     def _mend_and_ask_again(
-        self, answered: remote.Answers[Any], topics: list[str], quick: bool, upgrades: bool
+        self,
+        answered: remote.Answers[Any],
+        topics: list[str],
+        quick: bool,
+        upgrades: bool,
+        claim: lease.Claim | None,
     ) -> dict[str, Error]:
         """Replace the answers of nodes that lacked code or pillar, and return those whose code is still another."""
         other = _with_other_release(answered)
@@ -224,7 +272,7 @@ class Master:
         synced = self._sync(again, refresh, copies=upgrades or broken != other) if broken else Synced()
         if not broken:
             self.refresh_pillar(again)
-        second = self._facts_of(again, topics, quick)
+        second = self._facts_of(again, topics, quick, claim)
         for node in again:
             answered.found.pop(node, None)
             answered.failed.pop(node, None)
@@ -332,6 +380,11 @@ def master_for(opts: Mapping[str, Any], cluster: str | None = None) -> Master:
             "__grains__": grains,
         }
     )
+
+
+def _without_turn(found: Mapping[str, Any]) -> hadb_turn.Answers:
+    """Take the answers to a claim out of what nodes have told, and return them."""
+    return {node: known.pop("turn") for node, known in found.items() if "turn" in known}
 
 
 def _with_other_release(answered: remote.Answers[Any]) -> list[str]:

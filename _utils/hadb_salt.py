@@ -10,9 +10,10 @@ from collections.abc import Callable, Collection, Mapping, MutableMapping
 from pathlib import Path
 from typing import Any
 
+import hadb_turn
+
 import hadb_interrupts
 from hadb_core import arguments, files
-from hadb_core.effects import turn
 from hadb_core.errors import HadbError, Refused
 
 Verb = Callable[..., dict[str, Any]]
@@ -66,7 +67,7 @@ def runner_command(
             # A reactor's runs share one context.
             context().pop("retcode", None)
             try:
-                with _interruptible(verb), turn.scope():
+                with _interruptible(verb), hadb_turn.scope(f"hadb.{verb.__name__}"):
                     return checked(*args, **arguments.known(verb, args, kwargs))
             except hadb_interrupts.Interrupted as end:
                 return failed(context(), end.result, end.code)

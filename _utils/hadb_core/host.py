@@ -19,12 +19,16 @@ _Result = TypeVar("_Result", covariant=True)
 NOT_INSTALLED = 127
 
 
-class Job(TypedDict):
-    """A job that the minion runs."""
-
+class _Job(TypedDict):
     fun: str
     jid: str
     pid: int
+
+
+class Job(_Job, total=False):
+    """A job that the minion runs. ``metadata`` is whatever its sender has added."""
+
+    metadata: object
 
 
 def _without_salt() -> NoReturn:

@@ -16,12 +16,13 @@ HARMLESS = {
     "hadb.answering": {"addresses"},
     "hadb.collect": {"hours"},
     "hadb.collected": {"offset"},
-    "hadb.facts": {"topics"},
+    "hadb.facts": {"topics", "turn"},
     "hadb.half_installed": {"progress"},
-    "hadb.look": {"code"},
+    "hadb.look": {"code", "turn"},
     "hadb.said": {"days"},
     "hadb.simulated_upgrade": {"progress"},
     "hadb.surroundings": {"seconds"},
+    "hadb.turn": {"claim", "give_back"},
     "hadb.version": {"code", "refresh"},
 }
 # A test here or in test_hadb_look.py shows that each is refused or has no effect.

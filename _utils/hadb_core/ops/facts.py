@@ -23,6 +23,7 @@ from hadb_core.ops import (
     corosync,
     drill,
     fencing_facts,
+    leases,
     port_trial,
     readiness,
     sbd,
@@ -33,6 +34,7 @@ from hadb_core.ops import (
     system_facts,
     volume,
 )
+from hadb_core.orch import lease
 from hadb_core.orch.open_ports import Trial
 from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import document as documents
@@ -77,6 +79,7 @@ class Facts(TypedDict, total=False):
 
     release: str  # of the node's hadb_core; the master compares it with its own
     digest: str  # of the pillar that the topics were read by
+    turn: lease.Answer  # to a claim that came with the question; the master takes it out
     minion: Error  # filled in by the master, in the place of all others, for a node that cannot tell
 
     access: list[db_audit.Fault] | Error
@@ -108,8 +111,13 @@ class Facts(TypedDict, total=False):
 
 
 @remote("hadb.facts")
-def facts(host: Host, topics: Sequence[str], pillar: Mapping[str, Any] | None = None) -> Facts:
-    """Read the topics, with ``pillar`` laid over the minion's own meanwhile."""
+def facts(
+    host: Host,
+    topics: Sequence[str],
+    pillar: Mapping[str, Any] | None = None,
+    turn: lease.Claim | None = None,
+) -> Facts:
+    """Read the topics, with ``pillar`` laid over the minion's own meanwhile, after a claim to the ``turn``."""
     unknown = [topic for topic in topics if topic not in _READERS]
     if unknown:
         # The master takes a failure for a reason to compare the modules, and asks again.
@@ -120,8 +128,9 @@ def facts(host: Host, topics: Sequence[str], pillar: Mapping[str, Any] | None = 
         settings = host.document()
         if not settings.get("nodes"):
             raise Refused(host.faults()[0])
+        found: Facts = {"turn": leases.turn(host, turn)} if turn else {}
         with asking_once("crm_mon", "cibadmin", "crm_simulate"):
-            found = _read(host, settings, topics)
+            found |= _read(host, settings, topics)
         return {**found, "digest": documents.digest(settings), "release": VERSION}
 
 

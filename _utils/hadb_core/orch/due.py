@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, TypedDict
 
-from hadb_core.orch import preflight, prerequisites, proofs
+from hadb_core.orch import lease, preflight, prerequisites, proofs
 
 _PREFLIGHT = ("system", "luns", "configuration", "bmc", "cipher_zero")
 _BUILT = ("volume", "membership", "cluster", "fencing", "reservations", "sbd", "placement")
@@ -23,6 +23,7 @@ class Look(TypedDict, total=False):
     run there are only ``facts`` besides: the steps that follow look at the rest when it is their turn.
     """
 
+    turn: lease.Answer  # to a claim that came with the question; the master takes it out
     release: str
     facts: Mapping[str, Any]
     key_fingerprint: str | None

@@ -16,7 +16,7 @@ _HARMLESS = {
     "file": {"file_exists", "lstat", "read"},
     "hadb": {
         *("adoption", "answering", "collect", "collected", "facts", "half_installed"),
-        *("living", "look", "said", "simulated_upgrade", "surroundings", "version"),
+        *("living", "look", "said", "simulated_upgrade", "surroundings", "turn", "version"),
     },
     "hadrill": {"inspect", "look", "lost", "notice"},
     "ipmitool": {"known_keys", "passwords"},

@@ -55,6 +55,8 @@ def _backups(_k: Known) -> dict[str, str]:
     return {"hadb:backup:directory": "/backup"}
 
 
+_CLAIM = {"who": "a test", "lock": "none", "number": 1.5, "has_begun": False, "is_urgent": False}
+
 NODE = (
     Call("hadb.document", PASSIVE, {}, lambda a, k: a["storage"]["vg"] == k.vg and "lab-only" not in json.dumps(a)),
     Call("hadb.faults", PASSIVE, {}, lambda a, k: a == []),
@@ -63,6 +65,7 @@ NODE = (
     Call("hadb.look", PASSIVE, {},
          lambda a, k: a["corosync_pending"]["impact"] == "none" and a["states"] and a["facts"]["clients"]),
     State("hadb.node_reported", PASSIVE, {}, lambda a, k: a["comment"] == "This node is part of the cluster"),
+    Call("hadb.turn", PASSIVE, {"claim": _CLAIM, "give_back": True}, lambda a, k: a == {}, shows="test -s /run/hadb-turn.json"),
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is False),
     Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: set(a) == {*_TOPICS, "digest", "release"}
          and not any(isinstance(found, dict) and "error" in found for found in a.values())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import time
 from types import SimpleNamespace
 from typing import Any
 
@@ -12,6 +13,7 @@ from facts import READY, cluster
 import hadb_remote
 from documents import document
 from hadb_core import VERSION
+from hadb_core.orch import lease
 from hadb_core.pillar.document import digest
 from support import load
 
@@ -31,6 +33,7 @@ class FakeMaster:
 
     A list of these answers one question after the other, and a function gets each minion and the arguments.
     ``asked`` is every question: function, minions, and how.
+    Claims to the turn are answered by the real rules, from ``leases`` and ``left_jobs``, and are not among those.
     """
 
     def __init__(self, **answers: Any) -> None:
@@ -42,6 +45,8 @@ class FakeMaster:
             **answers,
         }
         self.asked: list[tuple[str, list[str], dict[str, Any]]] = []
+        self.leases: dict[str, lease.Lease | None] = {}
+        self.left_jobs: dict[str, list[lease.LeftJob]] = {}
         self.accepted = {"db1", "db2"}
         # The files that the master itself lacks.
         self.outdated: list[str] = []
@@ -61,6 +66,7 @@ class FakeMaster:
         self.jobs = self.master._jobs
         self.jobs._accepted = lambda: self.accepted
         self.jobs._in_time = self.jobs._patiently = self.cmd
+        self.jobs.post = lambda minions, _function, kwarg: [self.turn(one, **kwarg) for one in minions]
 
     def states(self, path: str, **dunders: Any) -> Any:
         """Return a state module whose master this is."""
@@ -70,6 +76,8 @@ class FakeMaster:
 
     def cmd(self, tgt: list[str], fun: str, **how: Any) -> dict[str, Any]:
         inspect.signature(self.jobs._answers).bind(tgt, fun, **how)
+        if fun == "hadb.turn":
+            return {minion: {"ret": self.turn(minion, **how["kwarg"]), "retcode": 0} for minion in tgt}
         self.asked.append((fun, tgt, how))
         found = self.answers[fun.replace(".", "_")]
         found = found.pop(0) if isinstance(found, list) else found
@@ -77,11 +85,22 @@ class FakeMaster:
             found = {minion: found(minion, *how["arg"]) for minion in tgt}
         if fun == "hadb.facts":
             found = {minion: self._stamped(value, *how["arg"]) for minion, value in found.items()}
+        if claim := (how.get("kwarg") or {}).get("turn"):
+            told = [minion for minion in tgt if _mapping(found.get(minion)) and "ret" not in found[minion]]
+            found = found | {minion: {**found[minion], "turn": self.turn(minion, claim)} for minion in told}
         return {
             minion: value if value is SILENT or "ret" in _mapping(value) else {"ret": value, "retcode": 0}
             for minion, value in found.items()
             if minion in tgt
         }
+
+    def turn(self, minion: str, claim: lease.Claim, give_back: bool = False) -> lease.Answer:
+        held, now = self.leases.get(minion), time.monotonic()
+        if give_back:
+            self.leases[minion] = lease.given_back(held, claim, now)
+            return {}
+        self.leases[minion], answer = lease.claimed(held, claim, self.left_jobs.get(minion, []), now)
+        return answer
 
     def _stamped(self, facts: Any, topics: Any = ()) -> Any:
         """Facts are of this release and the master's pillar, and a node is fit, unless they say otherwise."""

@@ -108,7 +108,7 @@ def test_what_fails_ends_it_before_the_rest_is_built(
     def orchestrate(sls: str, **_how: Any) -> dict[str, Any]:
         states.turn_taken("turn")
         states.mod_beacon("turn")
-        assert turn.is_mine(states._lock()), "another run could get in between"
+        assert turn.is_mine(turn.path(str(tmp_path), ["db1", "db2"])), "another run could get in between"
         ran.append(sls)
         return {"data": {"salt_master": {"a": step}}}
 

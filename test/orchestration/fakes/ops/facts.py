@@ -6,14 +6,14 @@ from pathlib import Path
 
 from hadb_core import VERSION
 from hadb_core.host import remote
-from hadb_core.ops import sbd
+from hadb_core.ops import leases, sbd
 from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pillar import document as documents
 from hadb_core.storage import reservation
 
 
 @remote("hadb.facts")
-def facts(host, topics, pillar=None):
+def facts(host, topics, pillar=None, turn=None):
     """Return the topics that were asked for."""
     with documents.overlaid(host.pillar, pillar):
         place, settings = Path(host.grains["hadb_pretend"]), host.document()
@@ -26,6 +26,7 @@ def facts(host, topics, pillar=None):
     if built:
         _follow(known, settings)
     return {
+        **({"turn": leases.turn(host, turn)} if turn else {}),
         **{topic: known[topic] for topic in topics},
         "digest": documents.digest(settings),
         "release": VERSION,
