@@ -6,6 +6,8 @@ written to afterwards.
 
 from typing import Any
 
+import hadb_lasting
+
 from hadb_core import arguments
 from hadb_core.backup.restore.results import Restored, Undone
 from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET
@@ -51,7 +53,7 @@ def make(
 
         salt db1 dbbackup.make /backup
     """
-    return backups.make(host(globals()), directory, keep, config, socket, test, progress)
+    return backups.make(hadb_lasting.host(globals()), directory, keep, config, socket, test, progress)
 
 
 def available(directory: str) -> dict[str, dict[str, Any]]:
@@ -115,7 +117,7 @@ def prove(path: str, config: str = CONFIG) -> bool:
 
         salt db1 dbbackup.prove /backup/2026-12-20T023000Z
     """
-    return backups.prove(host(globals()), path, config)
+    return backups.prove(hadb_lasting.host(globals()), path, config)
 
 
 @arguments.checked
@@ -146,7 +148,7 @@ def copy(
         salt db1 dbbackup.copy /backup until=now
     """
     return backup_copies.copy(
-        host(globals()), directory, name, until, remove, datadir, config, test, progress
+        hadb_lasting.host(globals()), directory, name, until, remove, datadir, config, test, progress
     )
 
 
@@ -168,7 +170,7 @@ def offsite(test: bool = False, new_repository: bool = False) -> backup_offsite.
 
         salt db1 dbbackup.offsite
     """
-    return backup_offsite.offsite(host(globals()), test, new_repository)
+    return backup_offsite.offsite(hadb_lasting.host(globals()), test, new_repository)
 
 
 @arguments.checked
@@ -189,7 +191,7 @@ def fetch(snapshot: str = "", test: bool = False, progress: bool = False) -> bac
 
         salt db1 dbbackup.fetch
     """
-    return backup_offsite.fetch(host(globals()), snapshot, test, progress)
+    return backup_offsite.fetch(hadb_lasting.host(globals()), snapshot, test, progress)
 
 
 @arguments.checked
@@ -240,7 +242,7 @@ def restore(
         salt db1 dbbackup.restore /backup
     """
     return restores.restore(
-        host(globals()),
+        hadb_lasting.host(globals()),
         directory,
         name,
         replace,
@@ -289,7 +291,15 @@ def undo(
         salt db1 dbbackup.undo /backup
     """
     return restores.undo(
-        host(globals()), directory, datadir, mount_point, socket, test, dump, allow_damaged, remove
+        hadb_lasting.host(globals()),
+        directory,
+        datadir,
+        mount_point,
+        socket,
+        test,
+        dump,
+        allow_damaged,
+        remove,
     )
 
 
@@ -329,7 +339,7 @@ def restore_database(
         salt db1 dbbackup.restore_database /backup glance
     """
     return database_restores.restore_database(
-        host(globals()),
+        hadb_lasting.host(globals()),
         directory,
         database,
         name,

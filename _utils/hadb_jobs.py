@@ -191,7 +191,7 @@ class Jobs:
             if not sent:
                 return
             job.jid = sent["jid"]
-            answers = client.get_iter_returns(job.jid, sent["minions"], tgt=list(minions), block=False, **how)
+            answers = self._returns(client, job, sent["minions"], how)
             # Left open, it would want to end its work after the client.
             with contextlib.closing(answers):
                 for answer in answers:
@@ -203,3 +203,18 @@ class Jobs:
                         hadb_interrupts.check()
                         time.sleep(_POLL)
                     yield answer
+
+    def _returns(
+        self, client: Any, job: interruption.Job, minions: Collection[str], how: Mapping[str, Any]
+    ) -> Generator[Any, None, None]:
+        """Yield what Salt's client does. That gives a minion up which has missed one question, as in its restart."""
+        yield from client.get_iter_returns(job.jid, minions, tgt=list(job.minions), block=False, **how)
+        goes_on = remote.is_lasting(job.function)
+        while goes_on and (silent := [one for one in minions if one not in job.answered]):
+            running = self._running(silent, job.function)
+            goes_on = any(one["jid"] == job.jid for jobs in running.values() for one in jobs)
+            if running:
+                # Also for a job that has just ended: its result waits in the client.
+                yield from client.get_iter_returns(
+                    job.jid, list(running), tgt=list(running), block=False, **how
+                )

@@ -169,6 +169,46 @@ def test_no_step_follows_a_sigterm_and_the_printed_command_does_the_rest(built: 
     assert "db1 is in standby" in _typed(built, *_commands(said["then"]))["result"]
 
 
+@pytest.mark.old_salt
+def test_a_restore_goes_on_through_the_restart_of_its_minion(built: Site) -> None:
+    with _started(built, "salt-run hadb.restore replace=True") as restore:
+        restore.wait_for("still at the restore")
+        with built.minions["db1"].stopped():
+            pass
+        (job,) = _typed(built, "salt db1 saltutil.is_running dbbackup.restore")["db1"]
+        _release(built)
+        _await(built, "ended restore")
+        ended = f"salt-run jobs.lookup_jid {job['jid']}"
+        assert until(lambda: _typed(built, ended), _SECONDS, "no result")["db1"]["name"]
+
+
+@pytest.mark.old_salt
+def test_a_run_holds_the_nodes_against_another_master_and_its_job_outlives_its_death(built: Site) -> None:
+    claim = {
+        "who": "another master",
+        "lock": "its own",
+        "number": 1.5,
+        "has_begun": False,
+        "is_urgent": False,
+    }
+    of_another = f"salt -L db1,db2 hadb.turn '{json.dumps(claim)}'"
+    with _started(built, "salt-run hadb.maintain db1"):
+        _await(built, "begun move")
+        until(lambda: _has_renewed(built), _SECONDS, "the lease is not renewed")
+        for answer in _typed(built, of_another).values():
+            assert not answer["is_granted"] and "hadb.maintain on the master" in answer["rival"]["who"]
+    refusal = _typed(built, "salt-run hadb.switchover test=True")["error"]
+    assert "pacemaker.move still runs on db1" in refusal
+    _typed(built, _commands(refusal)[1])
+    assert "would move" in _typed(built, "salt-run hadb.switchover test=True")["result"]
+    assert all(answer["is_granted"] for answer in _typed(built, of_another).values())
+    assert "is under way: another master" in _typed(built, "salt-run hadb.switchover")["error"]
+
+
+def _has_renewed(site: Site) -> bool:
+    return all('"has_begun": true' in (site.pretend / f"turn of {node}").read_text() for node in site.nodes)
+
+
 def test_a_switchover_that_still_asks_changes_nothing(built: Site) -> None:
     (built.pretend / "slow drain").touch()
     with _started(built, "salt-run hadb.switchover") as switchover:

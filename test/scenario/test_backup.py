@@ -109,6 +109,24 @@ def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(s
     _wait_status(site, "OK: ")
 
 
+def test_a_copy_and_a_backup_outlive_the_restart_of_the_minion(site: Lab) -> None:
+    home = home_of(site)
+    assert "mixed" in site.ask(home, "systemctl show --property=KillMode salt-minion").stdout
+    client = site.runner("copy")["use"].split("`")[1]
+    # The backup is held still, or it might end before the minion does.
+    restart = """until pid=$(cut -d' ' -f2 /run/hadb-backup.lock) && grep -qs 'run-.*scope' /proc/$pid/cgroup
+        do sleep 0.2; done; sleep 2; kill -STOP $pid; systemctl restart salt-minion; kill -CONT $pid"""
+    try:
+        with ThreadPoolExecutor() as beside:
+            backup = beside.submit(site.runner, "backup")
+            site.ask(home, restart, timeout=_SECONDS)
+            assert "verified" in backup.result().get("result", ""), backup.result()
+        assert site.ask(home, f"{client} -Ne 'SELECT MIN(id) FROM glance.images'").stdout.strip() == "1"
+    finally:
+        site.wait_minions()
+        site.runner("copy", "remove=True")
+
+
 def test_backups_are_switched_off_and_on_again(site: Lab) -> None:
     pillars.send(site, {})
     site.repair()

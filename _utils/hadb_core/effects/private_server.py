@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 
 from hadb_core import files
 from hadb_core.database import db_server
-from hadb_core.effects import db_client, processes
+from hadb_core.effects import db_client, own_scope, processes
 from hadb_core.errors import Unreadable
 from hadb_core.process import RunAll, run
 from hadb_core.waiting import polls
@@ -26,13 +26,15 @@ class PrivateServer:
     def __init__(self, directory: str) -> None:
         self.socket, self.log = f"{directory}/mysqld.sock", f"{directory}/error.log"
         self._pid_file, self._guard_file = f"{directory}/mysqld.pid", f"{directory}/guard.pid"
+        self._outlives_its_job = directory == db_server.OF_SIDE_COPY
 
     def start(self, run_all: RunAll, limit: Sequence[str], server: Sequence[str]) -> None:
         """Start it in the background. ``limit`` has the arguments of ``timeout``, ``server`` its command."""
         background = ["--start", "--background", "--make-pidfile", f"--pidfile={self._guard_file}"]
         own = [f"--socket={self.socket}", f"--pid-file={self._pid_file}", f"--log-error={self.log}"]
         guarded = ["--exec", "/usr/bin/timeout", "--", *limit, *server, "--skip-networking", *own]
-        run(run_all, ["start-stop-daemon", *background, *guarded])
+        scope = own_scope.prefix("hadb: the server of hadb.copy") if self._outlives_its_job else []
+        run(run_all, [*scope, "start-stop-daemon", *background, *guarded])
 
     def wait(self, run_all: RunAll, seconds: float) -> None:
         """Wait until it answers. Raises Unreadable when it has ended, or takes longer."""

@@ -106,6 +106,11 @@ def is_busy(why: Mapping[str, Any]) -> bool:
     return str(why["error"]).startswith(_BUSY)
 
 
+def is_lasting(function: str) -> bool:
+    """Return whether the jobs of a function may go on through a restart of their minion."""
+    return function.startswith("dbbackup.")
+
+
 def are_states(returned: Any) -> bool:
     """Return whether a job has returned the results of states, and not errors or another function's value."""
     return isinstance(returned, Mapping) and all(

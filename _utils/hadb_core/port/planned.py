@@ -1,7 +1,7 @@
 """The drain of a planned move. It comes before Pacemaker is told, so it can let clients go on, try again, and give up.
 
 It is a process of its own and not the job's child: ``saltutil.kill_job`` kills those too, and the filters on the
-server's sockets would stay.
+server's sockets would stay. For the same reason it leaves the minion's cgroup, which a restart of the minion kills.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import time
 from typing import NamedTuple
 
 import hadb_core
-from hadb_core.effects import journal
+from hadb_core.effects import journal, own_scope
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.port import gates, instance, sockets
 from hadb_core.port.drain import Drain, exit_at_signals, named
@@ -142,4 +142,6 @@ if __name__ == "__main__":
     exit_at_signals()
     gates.become_keeper()
     job, given = json.load(sys.stdin)
-    print(json.dumps(_try_until_drained(Order(*given), os.pidfd_open(job))))
+    caller = os.pidfd_open(job)
+    own_scope.enter("hadb: the drain of a planned move")
+    print(json.dumps(_try_until_drained(Order(*given), caller)))

@@ -7,6 +7,8 @@ import time
 from pathlib import Path
 from typing import Any
 
+import hadb_lasting
+
 from hadb_core.backup.store import progress, settings
 from hadb_core.effects import turn
 from hadb_minion import host
@@ -26,6 +28,7 @@ def _last(name: str, tell: bool = False) -> None:
 @turn.scope()
 def make(*_: Any, **__: Any) -> dict[str, Any]:
     """Hold the turn of backups."""
+    hadb_lasting.host(globals())
     turn.take(Path(settings.LOCK), within=0)
     _last("backup")
     return {"name": "2027-01-01T000000Z"}
@@ -33,6 +36,7 @@ def make(*_: Any, **__: Any) -> dict[str, Any]:
 
 def restore(*_: Any, progress: bool = False, **__: Any) -> dict[str, Any]:
     """Tell of progress."""
+    hadb_lasting.host(globals())
     _last("restore", progress)
     return {"name": "2027-01-01T000000Z"}
 

@@ -164,7 +164,7 @@ SHARDS = (
     _built("drill-sbd", _QUALIFIED_WITH_SBD),
     _built("drill-sabotaged", _in("drill"), (*_QUALIFIED, *_QUALIFIED_WITH_SBD)),
     _built("functions", (*_in("functions"), *_in("reactor"), *_in("monitoring"))),
-    _built("other-code", _in("other_code")),
+    _built("other-code", (*_in("other_code"), *_in("two_masters"))),
     _built("nova", (*_in("nova"), *_in("nova_api"))),
     _built("cloud", _in("cloud"), _NOVAS_PASSWORD),
     _built("accounts", (*_NOVAS_PASSWORD, *_in("kolla"))),
