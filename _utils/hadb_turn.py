@@ -44,37 +44,42 @@ class Turn:
     ) -> None:
         self.nodes, self.who = nodes, claim["who"]
         self._jobs, self._claim, self._within = jobs, claim, within
-        self._began = self._confirmed = self._asked = 0.0
-        self._is_claimed, self._is_on_all, self._usurper = False, False, ""
+        # By the monotonic clock: when the run has won, and when its last claim and the last granted one were sent.
+        self._won = self._asked = self._confirmed = 0.0
+        self._answers: Answers = {}
+        self._usurper = ""
         self._ended = threading.Event()
         self._renewer: threading.Thread | None = None
 
     def with_question(self, ask: Callable[[lease.Claim | None], tuple[_Result, Answers]]) -> _Result:
-        """Return what ``ask`` finds. Until the run has begun, it carries the claim and brings the nodes' answers.
+        """Return what ``ask`` finds. While a node lacks the lease, it carries the claim and brings the nodes' answers.
 
         Where another run had to be waited for, it is asked again. Raises Refused when that takes too long.
         """
-        if self._claim["has_begun"]:
+        if self._claim["has_begun"] or self._is_on_all():
             return ask(None)[0]
         first = time.monotonic()
         while True:
-            self._is_claimed, sent = True, time.monotonic()
+            sent = self._asked = time.monotonic()
             found, answers = ask(self._claim)
-            if not lease.refusing(answers):
+            if self._won or not lease.refusing(answers):
                 break
             self._wait_until_free(answers, first)
+        self._note(answers, sent)
         # Blank nodes have no lease to give. They are asked again after their sync.
-        if any(answer.get("is_granted") for answer in answers.values()):
-            self._begin(answers, sent)
+        if self._confirmed and not self._won:
+            self._start_renewing()
         return found
 
     def before_change(self) -> None:
         """Raise Refused unless a job may change the cluster now; :class:`Lost` if none ever may again."""
         untold = ""
-        if not self._claim["has_begun"]:
+        if not self._won:
             untold = self.with_question(lambda _claim: self._send(self._jobs, self.nodes))
-        if self._claim["has_begun"] and not self._usurper and not self._is_fresh():
+        elif not self._usurper and not self._is_fresh():
             untold = self.renew()
+        if not self._claim["has_begun"]:
+            self._await_latecomers()
         if self._usurper:
             raise Lost(
                 f"this run has lost its turn to {self._usurper}, and changes nothing more",
@@ -82,12 +87,12 @@ class Turn:
             )
         if not self._is_fresh() and not self._claim["is_urgent"]:
             raise Refused(f"no node confirms that it is this run's turn, so it does not go on: {untold}")
+        self._claim = {**self._claim, "has_begun": True}
 
     def renew(self, jobs: hadb_jobs.Jobs | None = None) -> str:
         """Renew the lease, and take it on a node that has booted. Return why nodes have not answered."""
         sent = self._asked = time.monotonic()
         untold, answers = self._send(jobs or self._jobs, self.nodes)
-        self._usurper = self._usurper or lease.usurper(answers, time.monotonic() - self._began)
         self._note(answers, sent)
         return untold
 
@@ -96,17 +101,20 @@ class Turn:
         self._ended.set()
         if self._renewer:
             self._renewer.join()
-        if self._is_claimed:
+        if self._asked:
             with contextlib.suppress(HadbError):
                 given = {"claim": self._claim, "give_back": True}
                 self._jobs.post(self.nodes.values(), leases.turn.salt_name, given)
 
+    def _is_on_all(self) -> bool:
+        return all(self._answers.get(node, {}).get("is_granted") for node in self.nodes)
+
     def _is_fresh(self) -> bool:
-        return self._claim["has_begun"] and time.monotonic() - self._confirmed < lease.SECONDS - _MARGIN
+        return bool(self._won) and time.monotonic() - self._confirmed < lease.SECONDS - _MARGIN
 
     def _send(self, jobs: hadb_jobs.Jobs, nodes: Mapping[str, str], **more: bool) -> tuple[str, Answers]:
-        # Before the run has begun, a slow node may be the one that refuses.
-        quick = self._claim["has_begun"]
+        # Until the run has won, a slow node may be the one that refuses.
+        quick = bool(self._won)
         answered = jobs.send(nodes, leases.turn.salt_name, kwarg={"claim": self._claim, **more}, quick=quick)
         broken = {
             node: {**answer, "remedy": ""} for node, answer in answered.found.items() if "error" in answer
@@ -129,25 +137,36 @@ class Turn:
                 answer = now[node]
         raise lease.refusal(self.nodes[node], answer, self._within)
 
-    def _begin(self, answers: Answers, sent: float) -> None:
-        self._claim = {**self._claim, "has_begun": True}
-        self._began, self._asked = time.monotonic(), sent
-        self._note(answers, sent)
+    def _await_latecomers(self) -> None:
+        """Raise Refused where a node that was silent at first refuses, and its run does not step back."""
+        for waited in waiting.polls(_TIE, _POLL):
+            if waited >= _POLL:
+                self.renew()
+            answers = self._answers
+            if self._usurper or not (refused := lease.refusing(answers)):
+                return
+            if not lease.wins_the_tie(answers):
+                break
+        raise lease.refusal(self.nodes[refused[0]], answers[refused[0]])
+
+    def _start_renewing(self) -> None:
+        self._won = time.monotonic()
         # Salt's loader keeps a module's options in the context.
         work = (self._keep_renewing, threading.current_thread())
         self._renewer = threading.Thread(target=contextvars.copy_context().run, args=work, daemon=True)
         self._renewer.start()
 
     def _note(self, answers: Answers, sent: float) -> None:
-        granting = [node for node, answer in answers.items() if answer.get("is_granted")]
-        self._is_on_all = len(granting) == len(self.nodes)
-        if granting:
+        self._answers = answers
+        if self._won and not self._usurper:
+            self._usurper = lease.usurper(answers, time.monotonic() - self._won)
+        if any(answer.get("is_granted") for answer in answers.values()):
             self._confirmed = max(self._confirmed, sent)
 
     def _keep_renewing(self, run: threading.Thread) -> None:
         jobs = self._jobs.until(self._ended)
         while not self._ended.wait(1) and run.is_alive() and not self._usurper:
-            if time.monotonic() - self._asked >= (_RENEWAL if self._is_on_all else _SOON):
+            if time.monotonic() - self._asked >= (_RENEWAL if self._is_on_all() else _SOON):
                 # The master may be restarting.
                 with contextlib.suppress(HadbError):
                     self.renew(jobs)

@@ -1,6 +1,6 @@
 """The turn as a lease on each node: to whom a node gives it, and what a run makes of the nodes' answers.
 
-A run begins when every node that answers has given it the lease. It keeps the turn for as long as one node does, so
+A run wins when every node that answers has given it the lease. It keeps the turn for as long as one node does, so
 that the other may reboot. No clock is compared with another machine's.
 """
 
@@ -23,7 +23,7 @@ class Claim(TypedDict):
     who: str  # command, master, process and since when, for people
     lock: str  # names the master's file lock, which one run has at a time
     number: float  # higher for each later run with that lock
-    has_begun: bool  # it has won the turn, and may have changed something
+    has_begun: bool  # it has sent a job that changes something
     is_urgent: bool  # it does not wait for the jobs of a run that has ended
 
 
@@ -105,7 +105,7 @@ def wins_the_tie(answers: Mapping[str, Answer]) -> bool:
 
 
 def usurper(answers: Mapping[str, Answer], lasted: float) -> str:
-    """Return to whom a run that began ``lasted`` seconds ago has lost the turn, ``""`` if to nobody.
+    """Return to whom a run that won ``lasted`` seconds ago has lost the turn, ``""`` if to nobody.
 
     One that only tries, on a node that has just booted, steps back when it hears from the other node.
     """
@@ -133,6 +133,16 @@ def refusal(minion: str, answer: Answer, waited: float = 0) -> Refused:
         "watch it with `salt-run hadb.watch` on that master, or end that process, then run this again. "
         f"If it has died, its turn ends in {SECONDS - rival['age']:.0f} s",
     )
+
+
+def in_the_way(returned: object) -> str:
+    """Return the run because of which a node has refused the claim in a question, ``""`` if it has not."""
+    answer = returned.get("turn") if isinstance(returned, Mapping) else None
+    if not isinstance(answer, Mapping) or answer.get("is_granted") is not False:
+        return ""
+    if job := answer.get("job"):
+        return f"{job['function']}, jid {job['jid']}"
+    return str(answer.get("rival", {}).get("who", ""))
 
 
 def _is_same_run(one: Claim, other: Claim) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from hadb_core.database import db_access
-from hadb_core.orch import remote
+from hadb_core.orch import lease, remote
 from hadb_core.orch.step import warnings
 from hadb_core.resources import PROGRESS
 
@@ -81,7 +81,11 @@ def _is_of_hadb(job: Mapping[str, Any]) -> bool:
 
 
 def _worth_telling(data: Mapping[str, Any]) -> bool:
-    return data.get("fun") not in _QUESTIONS or not _succeeded(data) or bool(remote.rival(data.get("return")))
+    return data.get("fun") not in _QUESTIONS or not _succeeded(data) or bool(_awaited(data.get("return")))
+
+
+def _awaited(returned: Any) -> str:
+    return remote.rival(returned) or lease.in_the_way(returned)
 
 
 def _phase(data: Mapping[str, Any]) -> str:
@@ -100,7 +104,7 @@ def _result(data: Mapping[str, Any]) -> str:
     returned = data.get("return")
     if returned == f"'{data.get('fun')}' is not available.":
         return "has no modules of hadb yet"
-    if other := remote.rival(returned):
+    if other := _awaited(returned):
         return f"waits for {other}"
     if not isinstance(returned, Mapping) or not remote.are_states(returned):
         return "done" if _succeeded(data) else "FAILED"

@@ -70,8 +70,8 @@ class Master:
         self._scratch, self.signal_at, self.is_quick = scratch, 0, False
         self._results: dict[str, Any] = {}
 
-    def run_job(self, minions: list[str], function: str, arg: list[Any], **_: Any) -> dict[str, Any]:
-        self._results = self.nodes.cmd(minions, function, arg=arg)
+    def run_job(self, minions: list[str], function: str, arg: list[Any], **how: Any) -> dict[str, Any]:
+        self._results = self.nodes.cmd(minions, function, arg=arg, kwarg=how["kwarg"])
         if len(self.nodes.asked) == self.signal_at:
             os.kill(os.getpid(), signal.SIGINT)
         return {"jid": str(len(self.nodes.asked)), "minions": minions}

@@ -16,7 +16,7 @@ import hadb_interrupts
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.ops import leases, moves
-from hadb_core.orch import lease
+from hadb_core.orch import lease, progress
 from hadb_pair import Pair
 
 SETTLED = {"settled": True, "lacking": []}
@@ -163,6 +163,28 @@ def test_an_orchestration_waits_without_keeping_a_node(nodes, opts, monkeypatch)
 def test_a_dead_node_is_not_needed(nodes, opts) -> None:
     nodes.answers["hadb_facts"] = {"db1": {"cluster": cluster(), "takeover": READY}, "db2": SILENT}
     assert Pair(opts, None).do(moves.standby)("db2") == SETTLED
+
+
+@pytest.mark.parametrize("has_begun", [False, True])
+def test_a_slow_node_that_refuses_is_heard_before_the_first_change(nodes, opts, has_begun: bool) -> None:
+    known = {"cluster": cluster(), "takeover": READY}
+    nodes.answers["hadb_facts"] = [{"db1": SILENT, "db2": known}, both(known)]
+    nodes.turn("db1", claim(has_begun=has_begun))
+    with pytest.raises((Refused, hadb_interrupts.Interrupted), match="theirs 1.0"):
+        Pair(opts, None).do(moves.standby)("db2")
+    assert "pacemaker.standby" not in nodes.questions
+    assert nodes.leases["db2"] and not nodes.leases["db2"]["claim"]["has_begun"], (
+        "it must not stop the holder"
+    )
+
+
+def test_who_watches_a_run_is_told_what_it_waits_for() -> None:
+    view, refused = progress.View(), lease.claimed(held(claim()), claim("mine"), [], 1001)[1]
+    list(view.lines("salt/job/1/new", {"fun": "hadb.look", "minions": ["db1"]}))
+    (line,) = view.lines(
+        "salt/job/1/ret/db1", {"fun": "hadb.look", "return": {"turn": refused}, "retcode": 0}
+    )
+    assert line == "look at everything: db1 waits for theirs 1.0"
 
 
 def test_a_change_is_not_sent_before_the_nodes_were_asked(nodes, opts) -> None:
