@@ -4,10 +4,12 @@
 inside an orchestration (``salt-run state.orchestrate hadb.orch``) and ask both nodes.
 """
 
+from pathlib import Path
 from typing import Any, cast
 
-import hadb_adoption
 import hadb_turn
+
+import hadb_adoption
 from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
 from hadb_core.errors import HadbError
