@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from hadb_core import files, notices, resources, timeouts
-from hadb_core.checks import bond, host, run, system_disk, table
+from hadb_core.checks import bond, host, run, table
 from hadb_core.checks.node import Node
 from hadb_core.database import db_config, db_fitness
 from hadb_core.effects import attributes, db_client, service_settings, transport
@@ -55,7 +55,7 @@ def findings(
     is_active = here.has_volume()
     functions = run.by_function(row for row in table.CHECKS if row.concerns(is_active))
     if is_active:
-        functions[_hung_disk] = [row for row in _OF_PROBES if row.code == system_disk.HUNG]
+        functions[_hung_disk] = [row for row in _OF_PROBES if row.code == "system-disk-hung"]
     else:
         functions[_probed] = _OF_PROBES
     found: list[Finding] = []
@@ -116,4 +116,4 @@ def _probed(here: Node) -> list[Finding]:
 
 def _hung_disk(here: Node) -> list[Finding]:
     """Return the one of those that counts on the active node too."""
-    return [one for one in _probed(here) if one.code == system_disk.HUNG]
+    return [one for one in _probed(here) if one.code == "system-disk-hung"]

@@ -13,7 +13,6 @@ from hadb_core.findings import Finding, finding
 
 DIRECTORIES = ("/", "/var/lib", "/var/log")
 """Where Pacemaker, Salt and the server write. Each may be a filesystem of its own."""
-FAILED, HUNG = "root-read-only", "system-disk-hung"
 
 
 def takes_writes(node: Node) -> Iterator[Finding]:
@@ -33,12 +32,12 @@ def takes_writes(node: Node) -> Iterator[Finding]:
 
 def failed(name: str, detail: str = "") -> Finding:
     """Return that the system disk of a node refuses writes."""
-    return finding(FAILED, f"the system disk of {name} takes no writes{detail}", _remedy(name))
+    return finding("root-read-only", f"the system disk of {name} takes no writes{detail}", _remedy(name))
 
 
 def hung(name: str) -> Finding:
     """Return that writes to the system disk of a node do not end."""
-    return finding(HUNG, f"the system disk of {name} hangs", _remedy(name))
+    return finding("system-disk-hung", f"the system disk of {name} hangs", _remedy(name))
 
 
 def _remedy(name: str) -> str:
