@@ -115,7 +115,7 @@ def look() -> drill.Sight:
     return drill.look(host(globals()))
 
 
-def undo() -> str:
+def undo() -> drill.Undone:
     """Internal. End this node's fault, and return the words of its commands if they have failed.
 
     CLI Example:

@@ -11,6 +11,7 @@ from hadb_core.drill import steps as drill_steps
 from hadb_core.drill import verdict
 from hadb_core.drill.steps import Step
 from hadb_core.drill.verdict import FAIL, NOT_TRIED, Result
+from hadb_core.errors import HadbError
 from hadb_core.ops import facts
 from hadb_core.orch import rehearsal
 from hadb_pair import Pair, say
@@ -83,12 +84,16 @@ def drill(
             "result": f"{len(plan)} steps would run, and clients would wait: in a maintenance window, {command}",
             "plan": [verdict.planned(step) for step in plan],
         }
-    results = []
+    results: list[Result] = []
     for step in plan:
-        results.append(verdict.untried(step, step.why_not) if step.why_not else site.run(step))
+        try:
+            results.append(verdict.untried(step, step.why_not) if step.why_not else site.run(step))
+        except HadbError as error:
+            return _stopped(site, plan[len(results) :], results, f"Drill stopped before {step.name}: {error}")
         say(verdict.line(results[-1]))
         if results[-1]["verdict"] == FAIL:
-            return _failure(site, plan, results)
+            why = f"Drill failed at {step.name}: {results[-1]['why']}. What to do: {verdict.remedy(step)}"
+            return _stopped(site, plan[len(results) - 1 :], results, why)
     proofs: dict[str, Any] = __salt__["hadb.verify"](pair.name)
     if "retcode" in proofs:
         return {**proofs, "steps": results}
@@ -133,15 +138,11 @@ def _of_plain(plan: Sequence[Step], results: Sequence[Result]) -> dict[str, Any]
     return {"outage": outages, **({"sbd": resets} if resets else {})}
 
 
-def _failure(site: Rehearsal, plan: Sequence[Step], results: list[Result]) -> dict[str, Any]:
-    left, failed = plan[len(results) - 1 :], results[-1]
+def _stopped(site: Rehearsal, left: Sequence[Step], results: list[Result], why: str) -> dict[str, Any]:
     again = site.pair.command(
         "drill", f"steps={','.join(step.name for step in left if not step.why_not)}", yes=True
     )
-    error = (
-        f"Drill failed at {failed['step']}: {failed['why']}. What to do: {verdict.remedy(left[0])}. "
-        f"When {site.pair.command('status')} is OK, go on with {again}"
-    )
+    error = f"{why}. When {site.pair.command('status')} is OK, go on with {again}"
     return hadb_salt.failed(__context__, _shown(site, {"error": error}, results))
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import hadb_interrupts
 from hadb_core import waiting
-from hadb_core.drill import signs, verdict
+from hadb_core.drill import record, signs, steps, verdict
 from hadb_core.drill.record import Entry
 from hadb_core.drill.steps import ACTIVE, Step
 from hadb_core.drill.verdict import FAIL, PASS, Result
@@ -45,6 +45,7 @@ class Rehearsal:
         self.warnings: list[str] = []
         if objections := self.objections(pair.active):
             raise Refused(f"no step was begun: {_found(objections)}", _remedies(objections))
+        self.record = record.latest(entry for seen in self.inspections.values() for entry in seen["record"])
 
     def objections(self, through: str) -> list[Objection]:
         """Return why the pair is not healthy. Where it is, its roles and ``inspections`` are up to date."""
@@ -61,18 +62,31 @@ class Rehearsal:
         return [one for seen in self.inspections.values() for one in seen["weaknesses"] if self._is_strict]
 
     def run(self, step: Step) -> Result:
-        """Carry out a step, and record its result on the nodes."""
+        """Carry out a step, and record its result on the nodes. Raises HadbError where it could not be begun."""
         pair = self.pair
-        target = step.node or (pair.active if step.role == ACTIVE else pair.passive)
-        if step.role and (target == pair.active) != (step.role == ACTIVE):
-            say(f"{step.name} needs {target} {step.role}.")
+        for name in steps.relied_on(pair.settings, step):
+            if name in self.record and self.record[name]["verdict"] == FAIL:
+                again = pair.command("drill", f"steps={name}", yes=True)
+                raise Refused(
+                    f"{step.name} relies on fencing, and {name} has failed", f"mend that, then {again}"
+                )
+        if step.role == ACTIVE or not self._has_role(step):
             self._mind_backup()
+        if not self._has_role(step):
+            say(f"{step.name} needs {step.node} {step.role}.")
             pair.move(pair.passive, by="hadb.drill")
-            if objections := _until_none(lambda: self.objections(pair.active), BACK):
-                raise HadbError(f"{step.name} was not begun: {_found(objections)}")
-        if target == pair.active:
-            self._mind_backup()
-        return _Attempt(self, step, target).result()
+            self.await_health()
+        return _Attempt(
+            self, step, step.node or (pair.active if step.role == ACTIVE else pair.passive)
+        ).result()
+
+    def await_health(self) -> None:
+        """Raise HadbError unless the pair is healthy soon. Whatever has taken time ends with this."""
+        if objections := _until_none(lambda: self.objections(self.pair.active), BACK):
+            raise HadbError(f"the pair is not healthy: {_found(objections)}")
+
+    def _has_role(self, step: Step) -> bool:
+        return not step.node or (step.node == self.pair.active) == (step.role == ACTIVE)
 
     def _mind_backup(self) -> None:
         running = self.pair.do(backup_jobs.running, self.pair.active)
@@ -82,6 +96,7 @@ class Rehearsal:
                 return
             say(f"Waiting for {work['found']} ...")
             running(_BACKUP)
+            self.await_health()
             self.pair.refuse_during_backup()
 
 
@@ -107,6 +122,7 @@ class _Attempt:
         try:
             if not self._notice():
                 self._stop([])
+                self._rehearsal.await_health()
                 return verdict.untried(self._step, f"no fault was seen within {self._step.seconds} s")
             self._await_outcome()
             self._recover()
@@ -117,40 +133,42 @@ class _Attempt:
         self._count()
         at = f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%dT%H:%M:%SZ}"
         setup = {node: seen["survey"]["setup"] for node, seen in self._inspected.items()}
-        self._stop([{**self._result, "at": at, "setup": setup}])
+        self._rehearsal.record[self._step.name] = {**self._result, "at": at, "setup": setup}
+        self._stop(list(self._rehearsal.record.values()))
         return self._result
 
     def _begin(self) -> None:
         """Start the writer, and then the fault."""
         pair, step = self._pair, self._step
+        lasts = step.seconds
         if step.fault == "watchdog":
             # SBD takes a node for dead after msgwait, so that is all the time that its watchdog has.
             step = self._step = step._replace(seconds=pair.do(sbd.ping, self._witness)(self._target))
+            # A resumed sbd resets its node itself, which must not pass for the watchdog.
+            lasts += step.seconds
         minions = ",".join(documents.minion_ids(pair.settings).values())
         hadb_interrupts.leaves(
-            f"a fault of the step {step.name} ends by itself within {step.seconds} s, and a fenced node rejoins. "
+            f"a fault of the step {step.name} ends by itself within {lasts} s, and a fenced node rejoins. "
             f"`salt -L {minions} hadrill.stop` ends the fault and the writer at once. "
             f"{pair.command('status')} shows the pair, and which steps are still unproven"
         )
         vips = pair.settings["vips"]
         vip = vips[str(step.which) if step.fault == "clients" else next(iter(vips))]["address"]
         for node in (pair.active, pair.passive):
-            pair.do(drill.begin, node)(step.seconds + _SERVED + BOOTED, vip if node == self._witness else "")
+            pair.do(drill.begin, node)(lasts + _SERVED + BOOTED, vip if node == self._witness else "")
         for _ in waiting.polls(_FIRST_COMMIT, 1):
             self._before = self._look()
             if (commits := self._before["commits"]) and commits["acknowledged"]:
                 break
         else:
-            raise HadbError(
-                f"{step.name} was not begun: from {self._witness} to {vip}, {verdict.no_commits(commits)}"
-            )
+            raise HadbError(f"from {self._witness} to {vip}, {verdict.no_commits(commits)}")
+        if self._before["lost"] or self._before["active"] != pair.active:
+            raise HadbError(f"the cluster has changed since it was found healthy: {pair.command('status')}")
         if step.needs_operator:
             say(f"{step.name}: please {self._words} now. Waiting for up to {step.seconds // 60} minutes ...")
         else:
             say(f"{step.name}: {self._words} ...")
-            pair.do(drill.inject, self._injector)(
-                step.fault, step.which, step.seconds, self._target, self._words
-            )
+            pair.do(drill.inject, self._injector)(step.fault, step.which, lasts, self._target, self._words)
         self._began = time.monotonic() + drill.LEAD
 
     def _notice(self) -> bool:
@@ -230,7 +248,10 @@ class _Attempt:
         # Salt has no way to a node without its client link, until that fault ends by itself.
         for _ in waiting.polls(self._step.seconds + BACK, PAUSE):
             with contextlib.suppress(Silent):
-                return self._pair.do(drill.undo, self._injector)()
+                undone = self._pair.do(drill.undo, self._injector)()
+                if undone["of_undoing"]:
+                    say(f"Warning: {self._injector}, while it undid the fault: {undone['of_undoing']}")
+                return undone["of_fault"]
             if self._injector in self._look()["lost"]:
                 return ""
         return f"{self._injector} does not answer Salt"
@@ -264,10 +285,9 @@ class _Attempt:
 
     def _stop(self, entries: list[Entry]) -> None:
         """The writer's node comes first. A node that is away gets the entries with a later step, or never."""
-        known = [entry for seen in self._inspected.values() for entry in seen["record"]]
         for node in (self._witness, self._target):
             try:
-                self._pair.do(drill.stop, node)([*known, *entries] if entries else [])
+                self._pair.do(drill.stop, node)(entries)
             except HadbError as error:
                 say(f"Warning: {error}")
 

@@ -62,9 +62,9 @@ class Drill:
         until(lambda: words in self.log.read_text(), _ONE_STEP, self.log.read_text, 0.5)
 
     def result(self) -> dict:
-        code, text = self._process.wait(_WHOLE_DRILL), self.log.read_text()
+        code, text = self._process.wait(_WHOLE_DRILL), "\n" + self.log.read_text()
         found = json.JSONDecoder().raw_decode(text, text.index("\n{\n") + 1)[0]
-        assert bool(code) == ("error" in found), text
+        assert "steps" in found and bool(code) == ("error" in found), text
         assert {one["lost"] for one in found["steps"] if one["verdict"] != "not tried"} == {0}, text
         return found
 
@@ -140,7 +140,10 @@ def assert_nothing_left(lab: Lab) -> None:
 
 def test_a_site_qualifies(converged: Lab, say: Callable[[str], None]) -> None:
     qualifies(converged, "drill", say)
-    converged.ask("db2", "echo 'defaults { flush_on_last_del yes }' >/etc/multipath/conf.d/zz-site.conf")
+    converged.ask(
+        "db2",
+        "mkdir -p /etc/multipath/conf.d; echo 'defaults { flush_on_last_del yes }' >/etc/multipath/conf.d/zz-site.conf",
+    )
     try:
         said = converged.runner("status")["drill"][-1]
     finally:

@@ -6,6 +6,7 @@ nothing of it.
 
 from __future__ import annotations
 
+import itertools
 import shlex
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
@@ -15,8 +16,8 @@ Command = Sequence[str]
 
 # Seconds for the commands of a fault, or for their undoing. A poison pill takes minutes on some sites.
 _COMMANDS_TIMEOUT = 900
-# It tells hadb's filter from one of the site's.
-_FILTER = ("pref", "1", "handle", "0x4adb", "matchall")
+# It tells hadb's filters from those of the site.
+_HANDLE = ("handle", "0x4adb", "matchall")
 
 
 class Fault(NamedTuple):
@@ -52,16 +53,18 @@ def start_command(unit: str, fault: Fault, seconds: int, lead: int = 0, **proper
     ]
 
 
-def silenced(nics: Iterable[str]) -> Fault:
+def silenced(nics: Iterable[str], spares_vlans: bool = False) -> Fault:
     """NICs lose all frames in both directions. They keep their carrier, which is the harder case, and their routes."""
+    # `drop` would tell the sender. Without a switch chip to hand the frame to, `trap` discards it silently.
+    actions = {"802.1q": "pass", "all": "trap"} if spares_vlans else {"all": "trap"}
     inject: list[Command] = []
     undo: list[Command] = []
     for nic in nics:
         inject.append(("-tc", "qdisc", "add", "dev", nic, "clsact"))
-        # `drop` would tell the sender. Without a switch chip to hand the frame to, `trap` discards it silently.
-        for way in ("ingress", "egress"):
-            inject.append(("tc", "filter", "add", "dev", nic, way, *_FILTER, "skip_hw", "action", "trap"))
-            undo.append(("tc", "filter", "delete", "dev", nic, way, *_FILTER))
+        for way, (place, protocol) in itertools.product(("ingress", "egress"), enumerate(actions, 1)):
+            where = ("dev", nic, way, "protocol", protocol, "pref", str(place), *_HANDLE)
+            inject.append(("tc", "filter", "add", *where, "skip_hw", "action", actions[protocol]))
+            undo.insert(0, ("tc", "filter", "delete", *where))
     return Fault(inject, undo)
 
 

@@ -38,7 +38,7 @@ def of(name: str, node: Node, target: str, failed_before: Collection[list[str]])
         "network-lost": lambda: _reports(node, target, {"network-lost", notices.NO_GATEWAY}),
     }
     sign = _array_changed(node) if name == "array-changed" else signs[name]
-    return lambda: (target != node.name and is_alone(node.run_all)) or sign()
+    return lambda: (target != node.name and members(node.run_all).count("= joined") < 2) or sign()
 
 
 def failures(state: ClusterStatus) -> list[list[str]]:
@@ -51,10 +51,9 @@ def failures(state: ClusterStatus) -> list[list[str]]:
     ]
 
 
-def is_alone(run_all: RunAll) -> bool:
-    """Return whether Corosync has given the other node up."""
-    members = run(run_all, ["corosync-cmapctl", "runtime.members."], timeout=30).out
-    return members.count("= joined") < 2
+def members(run_all: RunAll) -> str:
+    """Return Corosync's lines about its members."""
+    return run(run_all, ["corosync-cmapctl", "runtime.members."], timeout=30).out
 
 
 def _reports(node: Node, target: str, codes: Collection[str]) -> bool:

@@ -61,7 +61,7 @@ class Step(NamedTuple):
     seconds
         For how long the fault lasts at most.
     node, role
-        Which node is hit, and what it has to be then. One of them may be open.
+        Which node is hit, and what it has to be then. Without a node, it is the one that has the role.
     longest_wait
         Seconds for which a commit may wait while the active node is hit. 0 is as long as a recovery takes.
     why_not
@@ -94,15 +94,18 @@ def table(settings: Document, surveys: Mapping[str, Survey], active: str) -> lis
     """
     passive = peer_of(settings, active)
     clients = list(_client_links(settings))
+    heartbeat, paths, crash = _of_whole_nodes(settings, surveys)
     return [
         *_of_passive(settings, surveys[passive], passive),
-        *_single_paths(surveys[active], active),
         *_of_server(settings),
         *clients[:1],
         *_of_passive(settings, surveys[active], active),
         *_single_paths(surveys[passive], passive),
+        heartbeat,
+        paths,
+        *_single_paths(surveys[active], active),
+        crash,
         *clients[1:],
-        *_of_whole_nodes(settings, surveys),
         *(step for node in (passive, active) for step in _levels(settings, node) if step.role == ACTIVE),
         *_by_hand(settings),
     ]
@@ -115,6 +118,11 @@ def fencing_only(settings: Document, active: str) -> list[Step]:
         for node, role in ((peer_of(settings, active), PASSIVE), (active, ACTIVE))
         for step in (next(_levels(settings, node))._replace(role=role), *_watchdog(settings, node))
     ]
+
+
+def relied_on(settings: Document, step: Step) -> list[str]:
+    """Return the steps that must not have failed: if this one gets a node fenced, a device that lies could harm both."""
+    return [] if step.fault == "fence" else [next(_levels(settings, node)).name for node in settings["nodes"]]
 
 
 def chosen(steps: Sequence[Step], names: str | Sequence[str]) -> list[Step]:
@@ -133,7 +141,7 @@ def chosen(steps: Sequence[Step], names: str | Sequence[str]) -> list[Step]:
 
 
 def _of_passive(settings: Document, survey: Survey, node: str) -> Iterator[Step]:
-    yield from (step._replace(role=PASSIVE) for step in _levels(settings, node) if step.role != ACTIVE)
+    yield from (step for step in _levels(settings, node) if step.role == PASSIVE)
     yield from _watchdog(settings, node)
     links = interfaces.links(settings["heartbeat"])
     # The only cable of the only link is the step `heartbeat`.
@@ -145,7 +153,7 @@ def _of_passive(settings: Document, survey: Survey, node: str) -> Iterator[Step]
 
 def _levels(settings: Document, node: str) -> Iterator[Step]:
     for number, devices in enumerate(cib_fencing.levels_of(settings, node), 1):
-        kind, role = "devices", ""
+        kind, role = "devices", PASSIVE
         if devices == f"fence-{node}":
             kind = "bmc"
         elif devices in cib_devices.of_sbd(settings, node):

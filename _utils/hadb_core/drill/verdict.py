@@ -91,7 +91,7 @@ def planned(step: Step) -> str:
         return line(untried(step, step.why_not))
     words = step.words.format(step.node or f"the {step.role} node")
     effects = [
-        *([f"it is {step.role} then"] if step.node and step.role else []),
+        *([f"it is {step.role} then"] if step.node else []),
         *(["it reboots"] if step.is_fenced else []),
         *(["the database moves"] if step.role == ACTIVE and step.database == ON_PEER else []),
     ]

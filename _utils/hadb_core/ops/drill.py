@@ -50,6 +50,13 @@ class Injection(TypedDict):
     error: str
 
 
+class Undone(TypedDict):
+    """The errors of a fault's commands, and of those that undo it."""
+
+    of_fault: str
+    of_undoing: str
+
+
 class Sight(View):
     """The cluster from this node, and this node's own fault."""
 
@@ -145,11 +152,12 @@ def look(host: Host) -> Sight:
 
 
 @remote("hadrill.undo")
-def undo(host: Host) -> str:
-    """End this node's fault now. Return the words of its commands if they have failed."""
-    error = _injection(host)["error"]
+def undo(host: Host) -> Undone:
+    """End this node's fault now."""
+    error, said_before = _injection(host)["error"], files.read(_FAULT_ERRORS) or ""
     _end(host, _FAULT)
-    return error
+    said = (files.read(_FAULT_ERRORS) or "").removeprefix(said_before)
+    return {"of_fault": error, "of_undoing": " ".join(said.split())}
 
 
 @remote("hadrill.forget")
@@ -207,7 +215,7 @@ _FAULTS: dict[str, Callable[[Node, Document, int | str], Fault]] = {
     "watchdog": lambda *_: faults.suspended_sbd(),
     "cable": lambda node, _, number: faults.silenced([hardware.cables(node)[int(number) - 1]["nic"]]),
     "heartbeat": lambda node, *_: faults.silenced(node.links),
-    "clients": lambda node, _, vip: faults.silenced([node.vips[str(vip)][1]]),
+    "clients": lambda node, _, vip: faults.silenced([node.vips[str(vip)][1]], spares_vlans=True),
     "path": lambda node, _, number: hardware.without_paths(node, int(number)),
     "paths": lambda node, *_: hardware.without_paths(node, None),
     "server-killed": lambda node, *_: faults.killed_server(*_server(node)),

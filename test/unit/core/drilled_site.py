@@ -115,7 +115,7 @@ class DrilledSite:
         error = self.error if node in self.faulty else ""
         self.faulty.discard(node)
         self.stalled_since = None
-        return error
+        return {"of_fault": error, "of_undoing": ""}
 
     def forget(self, _node, resource):
         self.failures = [one for one in self.failures if one[0] != resource]

@@ -57,10 +57,10 @@ def test_with_sbd_each_watchdog_is_tried_while_its_node_is_passive(drill, site, 
 def test_all_steps_need_no_switchover_and_prove_a_nodes_fencing_before_they_rely_on_it(drill, site, capsys):
     told = drill(all=True, yes=True)
     assert [" ".join(hit) for hit in site.hits] == [
-        *("fence db2 passive", *["cable db2 passive"] * 2, *["path db1 active"] * 2),
+        *("fence db2 passive", *["cable db2 passive"] * 2),
         *("server-killed db1 active", "server-hung db1 active", "clients db1 active"),
         *("fence db1 passive", *["cable db1 passive"] * 2, *["path db2 active"] * 2),
-        *("heartbeat db1 passive", "paths db2 active", "crash db1 active"),
+        *("heartbeat db1 passive", "paths db2 active", *["path db1 active"] * 2, "crash db1 active"),
     ]
     assert (
         told["result"]
@@ -166,6 +166,31 @@ def test_the_first_failure_ends_the_drill_is_undone_and_recorded(drill, site, hi
     assert {one["verdict"] for one in before} <= {"pass"} and f"hadb.drill steps={step}" in told["error"]
     assert (site.faulty, site.writer) == (set(), "")
     assert all(record.latest(entries)[step]["verdict"] == "fail" for entries in site.records.values())
+
+
+def test_no_step_relies_on_fencing_that_has_failed_until_it_has_passed(drill, site):
+    site.reactions["fence", "db2", 1] = lambda: lies(site)
+    drill(yes=True)
+    site.is_noticed, site.error, site.reactions, site.hits = True, "", {}, []
+    assert (
+        "heartbeat relies on fencing, and fence-db2-bmc has failed"
+        in drill(steps="heartbeat", yes=True)["error"]
+    )
+    assert site.hits == []
+    assert set(verdicts(drill(steps="fence-db2,heartbeat", yes=True)).values()) == {"pass"}
+
+
+def test_no_step_begins_on_a_pair_that_has_fallen_ill_during_a_backup(drill, site, nodes):
+    def running(_node, wait=0):
+        site.obstacles += [{"found": "it has no LUN", "remedy": "map it"}] * bool(wait)
+        return BACKUP if site.hits and not site.obstacles else {}
+
+    nodes.answers["dbbackup_running"] = running
+    told = drill(steps="heartbeat,crash", yes=True)
+    assert (
+        "before crash: the pair is not healthy" in told["error"] and "steps=crash yes=True" in told["error"]
+    )
+    assert verdicts(told) == {"heartbeat": "pass"} and len(site.hits) == 1
 
 
 def test_a_node_that_goes_off_while_it_fences_may_have_the_others_bmc(drill, nodes):
