@@ -121,7 +121,7 @@ def fencing_only(settings: Document, active: str) -> list[Step]:
 
 
 def relied_on(settings: Document, step: Step) -> list[str]:
-    """Return the steps that must not have failed: if this one gets a node fenced, a device that lies could harm both."""
+    """Return the steps that must not have failed: if this one gets a node fenced, a lying device harms both."""
     return [] if step.fault == "fence" else [next(_levels(settings, node)).name for node in settings["nodes"]]
 
 
