@@ -377,15 +377,10 @@ class Pair:
             else f"not seen: {vip} cannot be reached from this master"
         )
 
-    def wait_able(self, node: str, within: float = 0) -> str:
-        """Wait until a node is back, and return which one could take over then. Raises HadbError with the reasons when none can.
-
-        within
-            Seconds; default: :data:`BACK`.
-        """
+    def wait_able(self, node: str) -> str:
+        """Wait until a node is back, and return which one could take over then. Raises HadbError when none can."""
         say(f"Waiting until {node} could take over ...")
-        patience = within or BACK
-        for waited in waiting.polls(patience, PAUSE):  # noqa: B007
+        for waited in waiting.polls(BACK, PAUSE):  # noqa: B007
             foreseen = self.do(readiness.takeover, self.other(node))()
             if foreseen["ready"]:
                 break
@@ -393,14 +388,17 @@ class Pair:
             reasons = "; ".join(f"{one['found']}: {one['remedy']}" for one in foreseen["obstacles"])
             raise HadbError(f"{foreseen['node']} cannot take over: {reasons}")
         # After a boot the cluster may be there before the minion.
-        for _ in waiting.polls(patience - waited, PAUSE):
+        for _ in waiting.polls(BACK - waited, PAUSE):
             with contextlib.suppress(HadbError):
                 self.salt(node, "test.ping")
                 break
-        # A boot has ended the node's lease, and the other node may be the next to go.
+        self.renew_turn()
+        return str(foreseen["node"])
+
+    def renew_turn(self) -> None:
+        """Take the lease on a node that has booted: the other one may be the next to go."""
         if turn := hadb_turn.of(self._minions.values()):
             turn.renew()
-        return str(foreseen["node"])
 
     def do(
         self, operation: RemoteOperation[_Arguments, _Result], through: str = ""

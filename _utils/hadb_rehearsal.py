@@ -237,6 +237,7 @@ class _Attempt:
         patience = BOOTED if step.is_fenced or step.needs_operator else BACK
         if left := _until_none(objections, patience):
             raise _Failed(f"the pair is not healthy after {patience} s: {_found(left)}")
+        self._pair.renew_turn()
         boots = {seen[self._target]["boot"] for seen in (self._inspected, self._rehearsal.inspections)}
         if step.is_fenced and len(boots) == 1:
             raise _Failed(f"the cluster took {self._target} for fenced, but it went on running")
