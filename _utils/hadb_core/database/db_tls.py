@@ -6,6 +6,7 @@ OpenSSL judges, by a handshake in memory.
 from __future__ import annotations
 
 import contextlib
+import ipaddress
 import ssl
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,6 +23,19 @@ RELOAD = {"mariadb": "FLUSH LOCAL SSL;\n", "mysql": "ALTER INSTANCE RELOAD TLS;\
 
 # X509_V_ERR_* of OpenSSL's x509_vfy.h
 _NO_ROOT, _NOT_YET_VALID, _EXPIRED, _OTHER_NAME, _OTHER_ADDRESS = 2, 9, 10, 62, 64
+# X509_V_FLAG_* of the same file
+_PARTIAL_CHAIN, _NO_CHECK_TIME = 0x80000, 0x200000
+_SHORT = {
+    "commonName": "CN",
+    "organizationalUnitName": "OU",
+    "organizationName": "O",
+    "localityName": "L",
+    "stateOrProvinceName": "ST",
+    "countryName": "C",
+    "domainComponent": "DC",
+}
+# A certificate as `ssl` gives it.
+_Decoded = Mapping[str, Any]
 _NO_CERTIFICATE = "holds no certificate; give it as PEM, from -----BEGIN CERTIFICATE----- on"
 _NO_KEY = "holds no private key; give it as PEM, from -----BEGIN PRIVATE KEY----- on"
 _ROUNDS = 5  # a handshake takes two or three
@@ -132,24 +146,26 @@ def _present(server: ssl.SSLContext, material: Material) -> Iterator[str]:
                 )
 
 
-def _shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, name: str) -> None:
+def _shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, name: str | None) -> ssl.SSLObject:
+    """Return the client's end."""
     up, down = ssl.MemoryBIO(), ssl.MemoryBIO()
     ends = client.wrap_bio(down, up, server_hostname=name), server.wrap_bio(up, down, server_side=True)
     for end in ends * _ROUNDS:
         with contextlib.suppress(ssl.SSLWantReadError):
             end.do_handshake()
+    return ends[0]
 
 
 def _refusal(error: ssl.SSLCertVerificationError, name: str, material: Material) -> str:
     where = f"{WHERE}:certificate"
     if error.verify_code in (_OTHER_NAME, _OTHER_ADDRESS):
-        has = ", ".join(_alternatives(pem.certificates(material.certificate)[0]))
+        has = ", ".join(_alternatives(material))
         instead = f", or write the names by which clients connect: `names: [{has}]`" if has else ""
         return f"{where}: is not valid for {name}; get one that has this subjectAltName{instead}"
     if error.verify_code in (_NOT_YET_VALID, _EXPIRED):
         return f"{where}: {error.verify_message}, or one above it; renew it, or correct this node's clock"
     if error.verify_code == _NO_ROOT:
-        roots = " or ".join(_absent_issuers(pem.certificates(material.ca)))
+        roots = " or ".join(sorted(_absent_issuers(_authorities(material.ca))))
         return (
             f"{WHERE}:ca: has an intermediate authority, and clients need its root too; add that of {roots}"
         )
@@ -158,49 +174,59 @@ def _refusal(error: ssl.SSLCertVerificationError, name: str, material: Material)
 
 def _why_untrusted(material: Material) -> str:
     """Return a cause with its remedy where the certificates' names show one, else ``""``."""
-    from cryptography import x509
-
-    chain, authorities = pem.certificates(material.certificate), pem.certificates(material.ca)
-    own, *others = (x509.load_pem_x509_certificate(one.encode()) for one in (*chain, *authorities))
-    subject = own.subject.rfc4514_string()
-    if own.subject == own.issuer:
-        if any(one.subject == own.subject and one != own for one in others):
+    own, trusted = _own(material), _authorities(material.ca)
+    if not own or pem.certificates(material.certificate)[0] in pem.certificates(material.ca):
+        return ""
+    subject = _spelled(own["subject"])
+    if own["subject"] == own["issuer"]:
+        if any(one["subject"] == own["subject"] for one in trusted):
             return (
                 f": it has the same subject as its CA, {subject}, so OpenSSL takes it for self-signed; "
                 "issue it with another subject"
             )
+        return f": {subject} is its own issuer; have the CA issue it, or give it as `ca`"
+    given = [own, *_authorities(material.certificate), *trusted]
+    if lacking := sorted(_absent_issuers(given) - _absent_issuers(trusted)):
         return (
-            ""
-            if own in others
-            else f": {subject} is its own issuer; have the CA issue it, or give it as `ca`"
-        )
-    if lacking := set(_absent_issuers([*chain, *authorities])) - set(_absent_issuers(authorities)):
-        return (
-            f": the certificate of its issuer {' and '.join(sorted(lacking))} is missing; "
+            f": the certificate of its issuer {' and '.join(lacking)} is missing; "
             "add it after the server's own, or to `ca` if it is the root"
         )
     return ""
 
 
-def _alternatives(certificate: str) -> list[str]:
-    from cryptography import x509  # comes with Salt; the monitor, which has no Salt, never gets here
+def _own(material: Material) -> _Decoded:
+    """Return the server's certificate, or nothing. Python decodes only one that a client has accepted."""
+    client, server = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    client.check_hostname = False
+    client.verify_flags |= _PARTIAL_CHAIN | _NO_CHECK_TIME
+    if not [*_trust(client, material.certificate), *_present(server, material)]:
+        with contextlib.suppress(ssl.SSLError):
+            return _shake_hands(client, server, None).getpeercert() or {}
+    return {}
 
-    extensions = x509.load_pem_x509_certificate(certificate.encode()).extensions
+
+def _authorities(text: str) -> Sequence[_Decoded]:
+    """Return those certificates of a text that may issue others."""
+    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    return [] if list(_trust(client, text)) else client.get_ca_certs()
+
+
+def _alternatives(material: Material) -> list[str]:
     return [
-        str(one.value)
-        for found in extensions
-        if isinstance(found.value, x509.SubjectAlternativeName)
-        for one in found.value
+        str(ipaddress.ip_address(name.strip())) if kind == "IP Address" else name
+        for kind, name in _own(material).get("subjectAltName", ())
+        if kind in ("DNS", "IP Address")
     ]
 
 
-def _absent_issuers(certificates: Sequence[str]) -> list[str]:
-    from cryptography import x509
+def _absent_issuers(certificates: Sequence[_Decoded]) -> set[str]:
+    absent = {one["issuer"] for one in certificates} - {one["subject"] for one in certificates}
+    return set(map(_spelled, absent))
 
-    read = [x509.load_pem_x509_certificate(one.encode()) for one in certificates]
-    return sorted(
-        name.rfc4514_string() for name in {one.issuer for one in read} - {one.subject for one in read}
-    )
+
+def _spelled(name: Sequence[Sequence[tuple[str, str]]]) -> str:
+    """Return a subject or an issuer as in ``CN=db,O=Example``."""
+    return ",".join(f"{_SHORT.get(key, key)}={value}" for part in reversed(name) for key, value in part)
 
 
 @contextlib.contextmanager

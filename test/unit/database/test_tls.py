@@ -1,5 +1,7 @@
 """What a client would say of the pillar's certificate, before it counts."""
 
+import sys
+
 import pytest
 from certificates import issue
 from cryptography import x509
@@ -53,6 +55,16 @@ def test_the_key_is_judged_by_a_python_without_files_that_have_no_name(monkeypat
     monkeypatch.delattr("os.memfd_create", raising=False)
     monkeypatch.setattr("tempfile._O_TMPFILE_WORKS", False)
     assert faults(GOOD, NAMES) == []
+
+
+@pytest.mark.parametrize("names", [NAMES, ["other.example.org"]])
+@pytest.mark.parametrize(
+    "wrong", [{"certificate": SERVER.certificate}, {"ca": issue("root").certificate}, {}]
+)
+def test_a_refusal_needs_only_the_standard_library(monkeypatch, wrong, names):
+    told = faults(GOOD._replace(**wrong), names)
+    monkeypatch.setitem(sys.modules, "cryptography", None)
+    assert faults(GOOD._replace(**wrong), names) == told
 
 
 def test_a_missing_issuer_is_named():
