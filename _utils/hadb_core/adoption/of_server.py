@@ -92,12 +92,18 @@ def paths(living: Mapping[str, Any], mount_point: str) -> Iterator[Item]:
 
 
 def temporary_files(variables: Mapping[str, str], config: str) -> Iterator[Item]:
-    """Yield that hadb's agent takes them to the volume."""
+    """Yield that hadb's agent takes them to the volume, and bounds them; see its ``find_limits``."""
     written = db_config.of_server(config)
     if "tmpdir" not in written:
         for name in ("tmpdir", "slave_load_tmpdir", "replica_load_tmpdir"):
             if variables.get(name) == "/tmp" and name not in written:
                 yield changed(f"server {name}", "/tmp", f"{written['datadir']}/mysql/.hadb-tmp", _NEXT_START)
+    of_tmpdir = () if "tmpdir" in written else ("tmp_disk_table_size", "max_tmp_session_space_usage")
+    for name in ("innodb_temp_data_file_path", *of_tmpdir):
+        if name in variables and name not in written:
+            yield changed(
+                f"server {name}", variables[name], "a limit by the volume's free space", _NEXT_START
+            )
 
 
 def mount(

@@ -1,0 +1,30 @@
+"""The preview names each variable that hadb's agent sets for temporary files."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from hadb_core.adoption import of_server
+
+AGENT = Path(__file__).parents[3] / "hadb/files/agents/server"
+CONFIG = "[mysqld]\ndatadir = /dbmnt/mysql\n"
+LIMITS = re.findall(r"configured (\w+) \|\| limits=", AGENT.read_text())
+VARIABLES = {"tmpdir": "/tmp", **dict.fromkeys(LIMITS, "1")}
+
+
+def told(variables, config):
+    return {
+        name
+        for name in variables
+        if f"server {name}" in str(list(of_server.temporary_files(variables, config)))
+    }
+
+
+def test_each_limit_of_the_agent_is_announced():
+    assert LIMITS and told(VARIABLES, CONFIG) == set(VARIABLES)
+
+
+def test_what_the_pillar_sets_stays():
+    assert told(VARIABLES, CONFIG + "tmpdir = /scratch\n") == {"innodb_temp_data_file_path"}
+    assert "tmp_disk_table_size" not in told(VARIABLES, CONFIG + "tmp_disk_table_size = 1G\n")
