@@ -14,7 +14,7 @@ from hadb_core.effects import attributes, firewall, ports
 from hadb_core.errors import HadbError
 from hadb_core.findings import Finding, finding
 from hadb_core.monitor.node import Node
-from hadb_core.port import arrivals
+from hadb_core.port import arrivals, sockets
 
 ATTRIBUTE, OPEN = "hadb-port-open", "yes"
 _INTERVAL = 5  # s
@@ -54,6 +54,9 @@ class OwnPort:
             while True:
                 ports.knock(route.own, route.peer, route.port)
                 time.sleep(_INTERVAL)
+                # Packets to an address that the node has lost do not pass either, and no firewall is to blame.
+                if not sockets.is_local(route.own):
+                    return
                 self.judge(watch.seen())
 
     def judge(self, seen: arrivals.Seen) -> None:

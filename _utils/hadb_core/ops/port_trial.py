@@ -35,6 +35,9 @@ class _Need(NamedTuple):
 
 def is_unbuilt(settings: Document) -> bool:
     """Return whether this node has neither a database nor a Corosync on its links, which a trial could disturb."""
+    # A wrong host name is the preflight's finding; without the right one, no route is known.
+    if socket.gethostname() not in settings["nodes"]:
+        return False
     if server_paths.in_force(settings["database"]["config_file"]):
         return False
     routes = [need.route for need in _needs(settings) if need.user == "Corosync"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pretended
 import pytest
 from fake_host import Host
@@ -9,8 +11,9 @@ from fake_master import FakeMaster
 
 from hadb_core.monitor import own_port
 from hadb_core.notices import GOOD
+from hadb_core.ops import port_trial
 from hadb_core.orch import open_ports
-from hadb_core.port.arrivals import Seen
+from hadb_core.port.arrivals import Route, Seen
 
 
 def pair(outcome, built=()):
@@ -66,3 +69,23 @@ def test_a_closed_port_counts_only_beside_an_open_one_and_never_against_a_failov
     host.monitor._own_port.judge(Seen("vec0", has_passed=True))
     host.watch(5)
     assert host.line().startswith("OK")
+
+
+def test_a_node_that_has_lost_its_address_blames_no_firewall(monkeypatch, tmp_path):
+    host = Host(monkeypatch, tmp_path, is_active=False).start()
+    host.attributes[own_port.ATTRIBUTE, "db1"] = own_port.OPEN
+    host.watch(5)
+    watch = SimpleNamespace(seen=[Seen("vec0", has_passed=False)].pop, close=lambda: None)
+    with monkeypatch.context() as patched:
+        patched.setattr(own_port.arrivals, "Watch", lambda _: watch)
+        patched.setattr(own_port.ports, "knock", lambda *_: None)
+        patched.setattr(own_port.sockets, "is_local", lambda _: False)
+        patched.setattr(own_port, "_INTERVAL", 0)
+        host.monitor._own_port._follow(Route("192.0.2.2", "192.0.2.1", "tcp", 3306))
+    assert host.monitor._own_port.finding() is None
+
+
+def test_a_wrong_host_name_is_left_to_the_preflight(monkeypatch, tmp_path):
+    monkeypatch.setattr("socket.gethostname", lambda: "localhost")
+    settings = {"nodes": {"db1": {}, "db2": {}}, "database": {"config_file": str(tmp_path / "my.cnf")}}
+    assert port_trial.is_unbuilt(settings) is False
