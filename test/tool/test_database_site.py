@@ -171,6 +171,9 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
         "open_files_limit",
         "tmpdir",
         "slave_load_tmpdir",
+        "innodb_temp_data_file_path",
+        "tmp_disk_table_size",
+        "max_tmp_session_space_usage",
     }, told["changed"]
 
     less = copy.deepcopy(written)
