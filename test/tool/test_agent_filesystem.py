@@ -149,6 +149,15 @@ def test_a_failed_filesystem_that_is_listed_as_rw_fails(mounted: Mounted, depth:
     assert not (mounted.directory / "state/volume-failed").exists()
 
 
+def test_depth_0_asks_the_journal(mounted: Mounted) -> None:
+    """A failed ext4 of Linux 6.1 lets a block be overwritten in the cache. It refuses to cut a file."""
+    assert mounted.does("start") == SUCCESS
+    file = str(mounted.mount_point / ".hadb-monitor")
+    mounted.run(["truncate", "--size=1M", file])
+    assert mounted.does("monitor") == SUCCESS
+    assert int(mounted.run(["stat", "--format=%s", file]).stdout) < 1 << 20
+
+
 def test_at_depth_0_a_pause_is_no_failure_and_holds_one_write(mounted: Mounted) -> None:
     assert mounted.does("start") == SUCCESS
     mounted.run(["fsfreeze", "--freeze", str(mounted.mount_point)])

@@ -47,7 +47,7 @@ class SystemDisk:
     def outlast(self, work: Callable[[], object]) -> None:
         """Do a thread's work, and begin it anew after an error while the disk has failed.
 
-        Linux 6.1 and 6.12 refuse to read from such an ext4 too. The monitor must not end: it could not start again.
+        Linux 6.12 refuses to read from such an ext4 too. The monitor must not end: it could not start again.
         """
         while True:
             try:

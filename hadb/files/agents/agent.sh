@@ -145,12 +145,14 @@ bounded() {
 }
 
 # write_block FILE [sync]: for `bounded`. Only a write shows that the kernel has given a filesystem up: Linux 6.1 and 6.12 go on
-# listing it as rw. With sync it ends when the disk has it. The same block each time, so that it needs no free space.
+# listing it as rw. With sync it ends when the disk has it: the same block each time, so that it needs no free space. Without, dd
+# first empties the file, which needs the journal: Linux 6.1 still takes a mere overwrite into its cache.
 # Where the server's account can write, a link or a FIFO may have taken the file's name. Not oflag=direct, with which Rust's dd
 # fails on a healthy disk.
 write_block() {
     if [ -L "$1" ] || { [ -e "$1" ] && [ ! -f "$1" ]; }; then rm -rf -- "$1"; fi
-    exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag="${2:+$2,}nofollow,nonblock" conv=notrunc
+    [ "${2-}" ] || exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag=nofollow,nonblock
+    exec dd if=/dev/zero of="$1" bs=4096 count=1 oflag=sync,nofollow,nonblock conv=notrunc
 }
 
 # volume_refused STATUS: whether a write_block on the volume that has ended so shows it to have failed. One that is full has not.
