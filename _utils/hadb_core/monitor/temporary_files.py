@@ -24,7 +24,9 @@ _SMALL = 16 << 20  # bytes of temporary files that are never the reason for a fu
 _FASTEST = 2 << 30  # bytes a second at which a server is taken to fill the page cache
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.1, 2.0  # s
 _RUNNING = {
-    "mariadb": "SELECT TID, ID, USER FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query', 'Execute')",
+    # One that was ended may write on for a while. The next writer must not be blamed for that.
+    "mariadb": "SELECT TID, ID, USER FROM information_schema.PROCESSLIST "
+    "WHERE COMMAND IN ('Query', 'Execute', 'Killed')",
     "mysql": "SELECT THREAD_OS_ID, PROCESSLIST_ID, PROCESSLIST_USER FROM performance_schema.threads "
     "WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_COMMAND IN ('Query', 'Execute')",
 }
@@ -121,4 +123,6 @@ def _is_temporary(name: str) -> bool:
     is_table = (
         name.startswith("#sql") and not name.startswith(("#sql-alter", "#sql-ib")) and ".ibd" not in name
     )
-    return is_table or name.endswith((" (deleted)", ".ibt"))
+    # A dropped table or a removed log may still be open. Their names have a dot.
+    is_nameless = name.endswith(" (deleted)") and "." not in name.removeprefix("mysql_temptable.")
+    return is_table or is_nameless or name.endswith(".ibt")
