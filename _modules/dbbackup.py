@@ -7,7 +7,6 @@ written to afterwards.
 from typing import Any
 
 import hadb_lasting
-
 from hadb_core import arguments
 from hadb_core.backup.restore.results import Restored, Undone
 from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET

@@ -241,7 +241,7 @@ def facts(
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``,
         ``cluster``, ``clients``, ``access``, ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``,
         ``unfit``, ``certificates``, ``backup``, ``offsite``, ``feature_set``, ``switchover``, ``top``, ``clock``,
-        ``unbuilt``, ``ports`` (which both nodes have to be asked for at once).
+        ``drill``, ``unbuilt``, ``ports`` (which both nodes have to be asked for at once).
     pillar
         What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
     turn

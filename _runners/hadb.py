@@ -39,7 +39,17 @@ from hadb_core.findings import (
     unfenceable,
 )
 from hadb_core.ops import readiness
-from hadb_core.orch import neighbours, open_ports, preflight, progress, proofs, rehearsal, remote, tables, takeover
+from hadb_core.orch import (
+    neighbours,
+    open_ports,
+    preflight,
+    progress,
+    proofs,
+    rehearsal,
+    remote,
+    tables,
+    takeover,
+)
 from hadb_core.pacemaker import cib_devices, cib_fencing
 from hadb_core.pacemaker.cib_status import ClusterStatus
 from hadb_core.pillar import account_faults

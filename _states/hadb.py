@@ -7,9 +7,8 @@ inside an orchestration (``salt-run state.orchestrate hadb.orch``) and ask both 
 from pathlib import Path
 from typing import Any, cast
 
-import hadb_turn
-
 import hadb_adoption
+import hadb_turn
 from hadb_core import VERSION, waiting
 from hadb_core.adoption import items
 from hadb_core.errors import HadbError
@@ -32,6 +31,7 @@ _OWNS_TURN = "hadb_owns_turn"
 # After what has to be put right first.
 _UNTOUCHED = "Nothing was touched."
 _MEANWHILE = "\nAccounts and passwords need only the active node: `salt-run hadb.accounts apply=True`"
+_APT_IS_IDLE = "No apt or dpkg is at work"
 
 
 def __virtual__() -> str:
@@ -117,14 +117,14 @@ def apt_idle(name: str) -> StateResult:
         hadb apt is free:
           hadb.apt_idle: []
     """
-    holder = apt.lock_holder()
-    if holder and __opts__["test"]:
-        return _ret(name, True, f"A real run would first wait for {holder}")
     try:
+        holder = apt.lock_holder()
+        if holder and __opts__["test"]:
+            return _ret(name, True, f"A real run would first wait for {holder}")
         waited_for = apt.wait_for_lock(host(globals()).progress)
     except HadbError as error:
         return _ret(name, False, str(error))
-    return _ret(name, True, f"Waited for {waited_for}" if waited_for else "No apt or dpkg is at work")
+    return _ret(name, True, f"Waited for {waited_for}" if waited_for else _APT_IS_IDLE)
 
 
 def packages_whole(name: str) -> StateResult:
@@ -136,8 +136,8 @@ def packages_whole(name: str) -> StateResult:
         hadb packages are whole:
           hadb.packages_whole: []
     """
-    was_busy = apt.lock_holder()
     idle = apt_idle(name)
+    was_busy = idle["comment"] != _APT_IS_IDLE
     # What a running dpkg will leave cannot be foreseen.
     if not idle["result"] or (was_busy and __opts__["test"]):
         return idle

@@ -210,7 +210,8 @@ class Jobs:
         """Yield what Salt's client does. That gives a minion up which has missed one question, as in its restart."""
         yield from client.get_iter_returns(job.jid, minions, tgt=list(job.minions), block=False, **how)
         goes_on = remote.is_lasting(job.function)
-        while goes_on and (silent := [one for one in minions if one not in job.answered]):
+        while goes_on and not job.answered.issuperset(minions):
+            silent = [one for one in minions if one not in job.answered]
             running = self._running(silent, job.function)
             goes_on = any(one["jid"] == job.jid for jobs in running.values() for one in jobs)
             if running:

@@ -9,10 +9,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ParamSpec, TypeVar, cast
 
-import hadb_turn
-
 import hadb_interrupts
 import hadb_remote
+import hadb_turn
 import hadb_watch
 from hadb_core import notices, resources, waiting
 from hadb_core.backup.store import holder
@@ -397,7 +396,8 @@ class Pair:
 
     def renew_turn(self) -> None:
         """Take the lease on a node that has booted: the other one may be the next to go."""
-        if turn := hadb_turn.of(self._minions.values()):
+        turn = hadb_turn.of(self._minions.values())
+        if turn:
             turn.renew()
 
     def do(

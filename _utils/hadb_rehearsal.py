@@ -43,7 +43,8 @@ class Rehearsal:
         self.pair, self._is_strict, self._force = pair, is_strict, force
         self.inspections: dict[str, Inspection] = {}
         self.warnings: list[str] = []
-        if objections := self.objections(pair.active):
+        objections = self.objections(pair.active)
+        if objections:
             raise Refused(f"no step was begun: {_found(objections)}", _remedies(objections))
         self.record = record.latest(entry for seen in self.inspections.values() for entry in seen["record"])
 
@@ -51,7 +52,8 @@ class Rehearsal:
         """Return why the pair is not healthy. Where it is, its roles and ``inspections`` are up to date."""
         pair = self.pair
         takeover = pair.do(readiness.takeover, through)()
-        if found := verdict.objections(takeover, pair.do(drill.look, through)(), self._is_strict):
+        found = verdict.objections(takeover, pair.do(drill.look, through)(), self._is_strict)
+        if found:
             return found
         pair.active, pair.passive = takeover["active"], takeover["node"]
         try:
@@ -82,7 +84,8 @@ class Rehearsal:
 
     def await_health(self) -> None:
         """Raise HadbError unless the pair is healthy soon. Whatever has taken time ends with this."""
-        if objections := _until_none(lambda: self.objections(self.pair.active), BACK):
+        objections = _until_none(lambda: self.objections(self.pair.active), BACK)
+        if objections:
             raise HadbError(f"the pair is not healthy: {_found(objections)}")
 
     def _has_role(self, step: Step) -> bool:
@@ -90,7 +93,8 @@ class Rehearsal:
 
     def _mind_backup(self) -> None:
         running = self.pair.do(backup_jobs.running, self.pair.active)
-        if work := running():
+        work = running()
+        if work:
             if self._force:
                 self.warnings.append(ended(work["found"]))
                 return
@@ -158,7 +162,8 @@ class _Attempt:
             pair.do(drill.begin, node)(lasts + _SERVED + BOOTED, vip if node == self._witness else "")
         for _ in waiting.polls(_FIRST_COMMIT, 1):
             self._before = self._look()
-            if (commits := self._before["commits"]) and commits["acknowledged"]:
+            commits = self._before["commits"]
+            if commits and commits["acknowledged"]:
                 break
         else:
             raise HadbError(f"from {self._witness} to {vip}, {verdict.no_commits(commits)}")
@@ -212,14 +217,16 @@ class _Attempt:
 
     def _look_unharmed(self) -> Sight:
         now = self._look()
-        if harm := now["injection"]["error"] or verdict.harm(self._step, self._target, self._before, now):
+        harm = now["injection"]["error"] or verdict.harm(self._step, self._target, self._before, now)
+        if harm:
             raise _Failed(harm)
         return now
 
     def _recover(self) -> None:
         """Undo the fault, and wait until the pair is healthy."""
         step, forgotten = self._step, set[str]()
-        if error := self._undo():
+        error = self._undo()
+        if error:
             raise _Failed(error)
         if step.needs_operator or (step.is_fenced and self._pair.settings["fencing"]["action"] == "off"):
             undoing = f"switch {self._target} on" if step.is_fenced else "give the controller its work back"
@@ -235,7 +242,8 @@ class _Attempt:
             return away or self._rehearsal.objections(self._witness)
 
         patience = BOOTED if step.is_fenced or step.needs_operator else BACK
-        if left := _until_none(objections, patience):
+        left = _until_none(objections, patience)
+        if left:
             raise _Failed(f"the pair is not healthy after {patience} s: {_found(left)}")
         self._pair.renew_turn()
         boots = {seen[self._target]["boot"] for seen in (self._inspected, self._rehearsal.inspections)}
@@ -275,7 +283,8 @@ class _Attempt:
         try:
             now = self._look()
             result["fenced"] = verdict.fenced(self._before, now)
-            if (commits := now["commits"]) and now["active"]:
+            commits = now["commits"]
+            if commits and now["active"]:
                 result["downtime"] = round(commits["downtime"], 1)
                 result["lost"] = self._pair.do(drill.lost, now["active"])(commits)
                 why = f"{result['lost']} confirmed commits are lost" if result["lost"] else ""
@@ -295,7 +304,8 @@ class _Attempt:
 
 def _until_none(objections: Callable[[], list[Objection]], within: float) -> list[Objection]:
     for _ in waiting.polls(within, PAUSE):
-        if not (found := objections()):
+        found = objections()
+        if not found:
             break
     return found
 

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
-import hadb_turn
 import salt.fileserver
 import salt.loader
 import salt.minion
@@ -15,6 +14,7 @@ import salt.minion
 import hadb_clusters
 import hadb_handshake
 import hadb_jobs
+import hadb_turn
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import MINION, MODULES, SILENT, Error, Finding
 from hadb_core.host import RemoteOperation

@@ -10,9 +10,8 @@ from collections.abc import Callable, Collection, Mapping, MutableMapping
 from pathlib import Path
 from typing import Any
 
-import hadb_turn
-
 import hadb_interrupts
+import hadb_turn
 from hadb_core import arguments, files
 from hadb_core.errors import HadbError, Refused
 

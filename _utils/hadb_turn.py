@@ -143,7 +143,8 @@ class Turn:
             if waited >= _POLL:
                 self.renew()
             answers = self._answers
-            if self._usurper or not (refused := lease.refusing(answers)):
+            refused = lease.refusing(answers)
+            if self._usurper or not refused:
                 return
             if not lease.wins_the_tie(answers):
                 break
@@ -228,7 +229,8 @@ def scope(command: str) -> Iterator[None]:
 
 def _end(path: Path) -> None:
     try:
-        if ending := _held.turns.pop(path, None):
+        ending = _held.turns.pop(path, None)
+        if ending:
             ending.end()
     finally:
         file_lock.give_back(path)

@@ -114,6 +114,10 @@ CAUSES: Mapping[str, str] = {
     "reservations, split without bmcs": f"{_HEARTBEAT}|{_BMC}",
     "sbd and quorum device, array pauses": "storage stalled",
     **dict.fromkeys(("sbd and quorum device, split without bmcs", "sbd and quorum device, plug pulled"), "poison pill"),
+    **dict.fromkeys(("system disk of the active hangs", "system disk of the passive hangs"), "system disk of .* hangs"),
+    # It ends with a reset.
+    "system disk of the passive fails": f"system disk of .* takes no|{_POWER}|{_STILL}",
+    "ext4 of the volume fails": "could not write to its disk",
     "server refuses to start": "refused its configuration",
 }  # fmt: skip
 

@@ -155,6 +155,8 @@ _RULES = (
     ("corosync", r"link: host: \d+ link: (\d+) is down", "{node} lost heartbeat link {1}"),
     ("pacemaker-controld", rf"Requesting local execution of stop operation for {SERVER} on ",
      "somebody moved, stopped or restarted the database"),
+    # Its peer notes that, since the node's own journal is on that disk.
+    ("pacemaker-attrd", r"Setting hadb-peer-stall\[\S+\].* -> .*(the system disk of \S+ (?:hangs|takes no writes))", "{1}"),
     # Clients fail while no resource does: the server keeps one connection for the agent. These two explain no move.
     ("pacemaker-attrd", rf"{_FINDING}\[vip-conflict\] (another host \S+) answers for the VIP ([^;\s]+)",
      "{2} answered for the VIP {3}, so clients may have reached it instead of {1}"),

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any
 
 import hadb_lasting
-
 from hadb_core.backup.store import progress, settings
 from hadb_core.effects import turn
 from hadb_minion import host

@@ -43,7 +43,7 @@ READS = {
     "corosync.authkey_fingerprint": "f00",
     "dbbackup.running": {},
     "hadb.version": GOOD,
-    "hadrill.inspect": {"survey": SURVEY, "weaknesses": []},
+    "hadrill.inspect": {"survey": SURVEY, "weaknesses": [], "record": []},
     "hadrill.look": {"active": "db1", "idle_devices": []},
     "pacemaker.takeover": READY,
     "saltutil.refresh_pillar": True,

@@ -94,7 +94,7 @@ def test_the_facts_of_the_system(node):
 
 def test_each_topic_has_a_type_and_is_documented_and_answers_under_its_own_name(node):
     topics = set(facts_ops._READERS)
-    assert set(facts_ops.Facts.__annotations__) == {*topics, *ALWAYS, "minion"}
+    assert set(facts_ops.Facts.__annotations__) == {*topics, *ALWAYS, "minion", "turn"}
     listed = load("_modules/hadb.py").facts.__doc__.partition("A list out of")[2].partition(".")[0]
     assert set(re.findall(r"``(\w+)``", listed)) == topics
     for topic, reader in facts_ops._READERS.items():

@@ -266,7 +266,7 @@ def test_the_status_says_what_runs_where(master):
         "holds": [],
         "findings": [],
     }
-    assert master.topics == [[["cluster", "takeover", "fenced"]]]
+    assert master.topics == [[["cluster", "takeover", "drill", "fenced"]]]
 
 
 def test_the_status_of_a_held_and_stopped_database(master):

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import hadb_turn
 import pytest
 from facts import READY, cluster
 from fake_master import SILENT, FakeMaster, both, healthy
 
 import hadb_interrupts
+import hadb_turn
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.ops import leases, moves

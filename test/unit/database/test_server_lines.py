@@ -17,7 +17,7 @@ def test_the_local_client_reads_no_option_file_and_answers_one_a_line() -> None:
 def test_the_remote_client_takes_its_login_by_stdin_and_gives_up_in_time() -> None:
     assert db_server.remote_client("mysql", "10.20.0.50", 3307, 5, "SELECT 1") == [
         "mysql", "--defaults-file=/dev/stdin", "--protocol=tcp", "--host=10.20.0.50", "--port=3307",
-        "--connect-timeout=5", "--batch", "--raw", "--skip-column-names",
+        "--batch", "--raw", "--skip-column-names", "--connect-timeout=5",
         "--execute=SELECT 1",
     ]  # fmt: skip
 

@@ -29,6 +29,7 @@ class Lab:
 
     nodes = ("db1", "db2")
     array = "san"
+    database = {"pid_file": "/run/mysqld/mysqld.pid"}
     addresses = ["10.20.0.50", "10.20.0.51"]
 
     def __init__(self) -> None:
@@ -166,7 +167,7 @@ def test_every_fault_does_something_and_leaves_nothing_once_the_hardware_is_heal
         assert all((found.node(fault.at) if fault.at else "*") in line for line in struck)
         if fault.loses:
             assert found.lab.wrong or "off" in found.lab.powers.values() or "frozen" in found.lab.powers.values() \
-                or "kill -9" in found.lab.done[0]  # fmt: skip
+                or "kill -9" in found.lab.done[0] or "--signal KILL" in found.lab.done[0]  # fmt: skip
     stage.heal(found.lab)
     assert not found.lab.wrong and set(found.lab.powers.values()) == {"on"}
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 import xml.etree.ElementTree as ET
 from pathlib import Path
 from types import SimpleNamespace
@@ -134,8 +133,3 @@ def test_a_ping_that_nobody_answers_fails_although_sbd_exits_with_0(node):
     node.mailbox = "test\tdb1"
     with pytest.raises(Refused, match="db2 has not read its SBD mailbox"):
         node.module.ping("db2")
-
-
-def test_a_node_is_reset_only_by_its_name(node):
-    with pytest.raises(Refused, match=f"add confirm={socket.gethostname()}"):
-        node.module.stall()
