@@ -412,6 +412,12 @@ class Pair:
         """
         return functools.partial(self.salt, through or self.members[0], operation.salt_name)
 
+    def on_both(
+        self, operation: RemoteOperation[_Arguments, _Result]
+    ) -> Callable[_Arguments, remote.Answers[_Result]]:
+        """Return what has both nodes carry out an operation at once, and gives every answer and every failure."""
+        return self._master.ask(operation, self._minions)
+
     def watch(
         self, operation: RemoteOperation[_Arguments, _Result], through: str
     ) -> Callable[_Arguments, _Result]:

@@ -15,6 +15,7 @@ from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import Objection
 from hadb_core.ops import backup_jobs, drill, readiness, sbd
 from hadb_core.ops.drill import Inspection, Sight
+from hadb_core.orch import remote
 from hadb_core.pillar import document as documents
 from hadb_pair import BACK, BOOTED, PAUSE, Pair, Silent, StillRunning, ended, say
 
@@ -48,19 +49,22 @@ class Rehearsal:
             raise Refused(f"no step was begun: {_found(objections)}", _remedies(objections))
         self.record = record.latest(entry for seen in self.inspections.values() for entry in seen["record"])
 
-    def objections(self, through: str) -> list[Objection]:
+    def objections(self, through: str, view: Sight | None = None) -> list[Objection]:
         """Return why the pair is not healthy. Where it is, its roles and ``inspections`` are up to date."""
         pair = self.pair
         takeover = pair.do(readiness.takeover, through)()
-        found = verdict.objections(takeover, pair.do(drill.look, through)(), self._is_strict)
+        found = verdict.objections(takeover, view or pair.do(drill.look, through)(), self._is_strict)
         if found:
             return found
         pair.active, pair.passive = takeover["active"], takeover["node"]
-        try:
-            self.inspections = {node: pair.do(drill.inspect, node)() for node in (pair.active, pair.passive)}
-        except Silent as error:
-            # After a boot the cluster may be there before the minion.
-            return [{"found": str(error), "remedy": ""}]
+        inspected = pair.on_both(drill.inspect)()
+        # After a boot the cluster may be there before the minion.
+        if inspected.failed:
+            return [
+                {"found": f"{node}: {why['error']}", "remedy": why["remedy"]}
+                for node, why in inspected.failed.items()
+            ]
+        self.inspections = inspected.found
         return [one for seen in self.inspections.values() for one in seen["weaknesses"] if self._is_strict]
 
     def run(self, step: Step) -> Result:
@@ -239,7 +243,7 @@ class _Attempt:
                 self._pair.do(drill.forget, self._witness)(resource)
                 forgotten.add(resource)
             away: list[Objection] = [{"found": f"{node} is not back", "remedy": ""} for node in now["lost"]]
-            return away or self._rehearsal.objections(self._witness)
+            return away or self._rehearsal.objections(self._witness, now)
 
         patience = BOOTED if step.is_fenced or step.needs_operator else BACK
         left = _until_none(objections, patience)
@@ -294,12 +298,10 @@ class _Attempt:
             result.update({"verdict": FAIL, "why": "; ".join(filter(None, (result["why"], why)))})
 
     def _stop(self, entries: list[Entry]) -> None:
-        """The writer's node comes first. A node that is away gets the entries with a later step, or never."""
-        for node in (self._witness, self._target):
-            try:
-                self._pair.do(drill.stop, node)(entries)
-            except HadbError as error:
-                say(f"Warning: {error}")
+        """A node that is away gets the entries with a later step, or never."""
+        failed = self._pair.on_both(drill.stop)(entries).failed
+        if failed:
+            say(f"Warning: the step was not ended or recorded on {remote.describe_failures(failed)}")
 
 
 def _until_none(objections: Callable[[], list[Objection]], within: float) -> list[Objection]:

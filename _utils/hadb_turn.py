@@ -24,8 +24,8 @@ from hadb_core.orch import lease, remote
 _Result = TypeVar("_Result")
 Answers = Mapping[str, lease.Answer]
 
-# Seconds between two renewals; and while a node lacks the lease, which has to be there before the other one reboots.
-_RENEWAL, _SOON = 25, 10
+# Seconds between two renewals. Whoever reboots one node after the other renews in between.
+_RENEWAL = 25
 # Seconds that a lease must still last when a job is sent, for the job's way to its node.
 _MARGIN = 30
 # Seconds in which the loser of a tie steps back, and between two questions whether a node is free.
@@ -167,7 +167,7 @@ class Turn:
     def _keep_renewing(self, run: threading.Thread) -> None:
         jobs = self._jobs.until(self._ended)
         while not self._ended.wait(1) and run.is_alive() and not self._usurper:
-            if time.monotonic() - self._asked >= (_RENEWAL if self._is_on_all() else _SOON):
+            if time.monotonic() - self._asked >= _RENEWAL:
                 # The master may be restarting.
                 with contextlib.suppress(HadbError):
                     self.renew(jobs)
