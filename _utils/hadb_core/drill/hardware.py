@@ -84,8 +84,7 @@ def _scsi_host(disk: str) -> str:
 
 
 def _nics_below(nic: str) -> Iterator[str]:
-    lower = [one.name.removeprefix("lower_") for one in sorted((network.NICS / nic).glob("lower_*"))]
-    below = [found for name in lower for found in _nics_below(name)]
+    below = [found for name in network.lower_of(nic) for found in _nics_below(name)]
     # A bridge's other ports are those of its guests.
     if (network.NICS / nic / "bridge").exists():
         below = [name for name in below if (network.NICS / name / "device").exists()]

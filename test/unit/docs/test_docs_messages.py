@@ -6,7 +6,7 @@ from documented import Code, code, exists
 
 # A span of three words or more that begins with one of these is a command.
 PROGRAMS = {
-    "apt", "apt-get", "blkdiscard", "e2fsck", "fsfreeze", "blockdev", "corosync-cfgtool", "corosync-cmapctl", "corosync-quorumtool", "crm", "crm_mon", "crm_resource",
+    "apt", "apt-get", "blkdiscard", "dpkg-divert", "e2fsck", "fsfreeze", "blockdev", "corosync-cfgtool", "corosync-cmapctl", "corosync-quorumtool", "crm", "crm_mon", "crm_resource",
     "crm_simulate", "df", "du", "echo", "for", "git", "grep", "ip", "ipmitool", "journalctl", "kill", "kpartx", "lab", "make", "mariadb",
     "mariadb-dump", "mariadb-upgrade", "mariadb-tzinfo-to-sql", "nova-manage", "openstack", "python3", "restic", "multipath", "multipathd", "mysqld", "parted", "pvs", "salt", "salt-call", "salt-key", "salt-run",
     "sg_persist", "spm", "stonith_admin", "systemctl", "tune2fs", "vgchange", "vgs", "lvs", "zcat", "reboot", "sha256sum", "touch",

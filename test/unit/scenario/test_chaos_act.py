@@ -84,7 +84,7 @@ class Lab:
         elif "standby" in script:
             name = next(word for word in script.split() if word in self.nodes)
             (self.wrong.discard if script.endswith("off") else self.wrong.add)(f"standby of {name}")
-        elif "systemd-run" in script:
+        elif "hadb-test-busy" in script and "systemd-run" in script:
             self.wrong.add(f"busy {node}")
         elif "systemctl stop 'hadb-test-busy-*'" in script:
             self.wrong.discard(f"busy {node}")
