@@ -41,7 +41,7 @@ cloud: setup $(NOVA)/.ready ## Keystone, Placement, Glance and Nova on the lab o
 check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 	@$(STEPS) $(CHECK)
 
-test: machine ## what CI runs: check, then a real pair is built, broken and restored; under twenty minutes
+test: machine ## what CI runs: check, then a real pair is built, broken and restored; about twenty minutes
 	@$(STEPS) $(CHECK) host images smoke
 
 test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; an hour
