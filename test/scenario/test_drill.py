@@ -229,7 +229,7 @@ def test_a_path_that_carries_nothing_fails_its_step(converged: Lab, session: Ses
             _ONE_STEP,
             "the status does not become OK",
         )
-        with drilled(lab, "drill with a dead path", "steps=path,paths") as drill:
+        with drilled(lab, "drill with a dead path", f"steps=path-{home},crash") as drill:
             found = drill.result()
     finally:
         lab.verb("heal", "san2", home)
