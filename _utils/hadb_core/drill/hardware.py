@@ -75,8 +75,15 @@ def _connection(disk: str) -> faults.Connection | None:
         return None
     # That driver has one session, with one connection, for each host.
     (ends,) = (CLASSES / "scsi_host" / host).glob("device/session*/connection*/iscsi_connection/*")
-    own = files.stripped(CLASSES / "iscsi_host" / host / "ipaddress")
-    return faults.Connection(own, files.stripped(ends / "address"), files.stripped(ends / "port"))
+    try:
+        own = files.stripped(CLASSES / "iscsi_host" / host / "ipaddress")
+        return faults.Connection(own, files.stripped(ends / "address"), files.stripped(ends / "port"))
+    except OSError as error:
+        # Its disk counts as running for a while. If it is the path that is to stay, the node would be left with none.
+        raise Refused(
+            f"the iSCSI session of {disk} does not tell its addresses ({error.strerror}), so no path was taken away",
+            "`iscsiadm -m session -P 1` and `journalctl -k` there show whether it is connected",
+        ) from error
 
 
 def _scsi_host(disk: str) -> str:

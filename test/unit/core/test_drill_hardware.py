@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from types import SimpleNamespace
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from hadb_core.checks import network
 from hadb_core.drill import hardware
 from hadb_core.effects import block
+from hadb_core.errors import Refused
 
 
 @pytest.mark.parametrize(
@@ -77,3 +79,16 @@ def taken(tmp_path, monkeypatch):
 )
 def test_a_step_leaves_its_path_whatever_the_kernel_calls_it_and_takes_all_others(taken, disks, kept, lost):
     assert taken(disks, kept) == lost
+
+
+def test_no_path_is_taken_while_a_session_has_no_connection(taken, monkeypatch):
+    read = hardware.files.stripped
+
+    def stripped(path):
+        if path.name == "ipaddress" and path.parent.name == "host0":
+            raise OSError(errno.ENOTCONN, "Transport endpoint is not connected")
+        return read(path)
+
+    monkeypatch.setattr(hardware.files, "stripped", stripped)
+    with pytest.raises(Refused, match="session of sda .*not connected.*no path was taken"):
+        taken({"sda": ("ip-a", "10.0.0.7"), "sdb": ("ip-b", "10.0.0.8")}, 1)
