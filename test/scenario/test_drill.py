@@ -17,7 +17,7 @@ from hadb_core.drill import faults
 from scenario import results
 from scenario.client.writer import Writer
 from scenario.faults import injections
-from scenario.faults.faults import SEEN_SECONDS
+from scenario.faults.faults import CALM, SEEN_SECONDS
 from scenario.lab import Lab
 from scenario.session import Session
 from scenario.stage import bad_paths, home_of, wait_paths
@@ -220,6 +220,8 @@ def test_a_path_that_carries_nothing_fails_its_step(converged: Lab, session: Ses
     session.touched()
     lab, home = converged, home_of(converged)
     lab.ask(home, _SECOND_PATH_IDLE)
+    # multipathd and udev read each path anew, some seconds later. A read that met the cut would give the path away.
+    time.sleep(2 * CALM)
     wait_paths(lab, SEEN_SECONDS)
     # As with a switch that has no jumbo frames: pings and the checker's commands pass, data does not.
     lab.verb("cut", "san2", home, "--longer", "1000")
