@@ -14,6 +14,7 @@ from typing import TypedDict
 from hadb_core import files
 from hadb_core.errors import Refused
 from hadb_core.host import Host, remote
+from hadb_core.ops import units
 from hadb_core.waiting import polls
 
 # Seconds to wait for somebody else's apt or dpkg.
@@ -151,7 +152,7 @@ def finish_installation(host: Host) -> None:
 def simulated_upgrade(host: Host, progress: bool = False) -> Upgrade:
     """Refresh apt's lists, and return what :data:`DIST_UPGRADE` would do."""
     # hadb's own upgrade holds the lock until the node reboots, and the master has its own wait for that.
-    if host.run("systemctl", "show", "--property=ActiveState", "--value", UPGRADE_UNIT).out != "activating":
+    if units.active_state(host, UPGRADE_UNIT) != "activating":
         _run(host, *APT_GET, "--quiet", "update", tell=_teller(host, progress))
     planned = host.run(*DIST_UPGRADE, "--simulate", timeout=_TIMEOUT).out
     # `Conf` has also what an interrupted run has left unpacked.

@@ -20,6 +20,7 @@ from hadb_core.effects import cluster, cluster_control, db_client, installation,
 from hadb_core.errors import Refused
 from hadb_core.findings import Objection
 from hadb_core.host import Host, remote
+from hadb_core.ops import units
 from hadb_core.pacemaker import cib_fencing
 from hadb_core.resources import SERVER
 from hadb_core.settings import Document
@@ -146,7 +147,7 @@ def look(host: Host) -> Sight:
         ],
         "failures": signs.failures(state),
         "idle_devices": [device for node in nodes if (device := headline.idle_fence(state, node))],
-        "commits": writer.progress() if _state(host, _WRITER) == "active" else None,
+        "commits": writer.progress() if units.active_state(host, _WRITER) == "active" else None,
         "injection": _injection(host),
     }
 
@@ -184,17 +185,13 @@ def stop(host: Host, entries: Sequence[Entry] = ()) -> None:
 
 
 def _injection(host: Host) -> Injection:
-    state = _state(host, _FAULT)
+    state = units.active_state(host, _FAULT)
     words = " ".join((files.read(_FAULT_ERRORS) or "its commands print no error").split())
     return {"is_starting": state == "activating", "error": words if state == "failed" else ""}
 
 
-def _state(host: Host, unit: str) -> str:
-    return host.run("systemctl", "show", "--value", "--property=ActiveState", unit).out
-
-
 def _end(host: Host, unit: str) -> None:
-    if _state(host, unit) != "inactive":
+    if units.active_state(host, unit) != "inactive":
         # 5, and 1: it has ended and gone meanwhile.
         host.run("systemctl", "stop", unit, answers=(0, 5), timeout=None)
         host.run("systemctl", "reset-failed", unit, answers=(0, 1))

@@ -21,6 +21,11 @@ def is_enabled(host: Host, name: str, running: bool = False) -> bool:
     return dict(line.split("=", 1) for line in shown.splitlines() if "=" in line) == wanted
 
 
+def active_state(host: Host, name: str) -> str:
+    """Return a unit's ``ActiveState``; ``inactive`` also for one that does not exist."""
+    return host.run("systemctl", "show", "--property=ActiveState", "--value", name).out
+
+
 def send_sighup(host: Host, name: str) -> None:
     """Have a unit read its configuration again. One that does not run is no failure: it reads it at its start."""
     host.run("systemctl", "kill", "--signal=HUP", name, answers=range(256))
