@@ -10,7 +10,7 @@ from hadb_core import waiting
 from hadb_core.drill import record, signs, steps, verdict
 from hadb_core.drill.record import Entry
 from hadb_core.drill.steps import ACTIVE, Step
-from hadb_core.drill.verdict import FAIL, PASS, Result
+from hadb_core.drill.verdict import FAIL, NOT_TRIED, PASS, Result
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import Objection
 from hadb_core.ops import backup_jobs, drill, readiness, sbd
@@ -121,23 +121,24 @@ class _Attempt:
         self._look = self._pair.do(drill.look, self._witness)
 
     def result(self) -> Result:
-        """Raises HadbError where the fault could not be begun."""
+        """Raises HadbError where the fault could not be begun, or has not come and the pair is not healthy."""
         try:
             self._begin()
         except HadbError:
             self._stop([])
             raise
         try:
-            if not self._notice():
-                self._stop([])
-                self._rehearsal.await_health()
-                return verdict.untried(self._step, f"no fault was seen within {self._step.seconds} s")
-            self._await_outcome()
-            self._recover()
-            self._result["verdict"] = PASS
+            if self._notice():
+                self._await_outcome()
+                self._recover()
+                self._result["verdict"] = PASS
         except (_Failed, HadbError) as error:
             self._result.update({"verdict": FAIL, "why": str(error)})
             self._limit_harm()
+        if self._result["verdict"] == NOT_TRIED:
+            self._stop([])
+            self._rehearsal.await_health()
+            return verdict.untried(self._step, f"no fault was seen within {self._step.seconds} s")
         self._count()
         at = f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%dT%H:%M:%SZ}"
         setup = {node: seen["survey"]["setup"] for node, seen in self._inspected.items()}

@@ -206,6 +206,17 @@ def test_an_operator_who_does_nothing_has_proven_nothing(drill, site, capsys):
     assert "please fail over the controller" in capsys.readouterr().err and site.records == both([])
 
 
+def test_a_fault_that_never_came_is_not_blamed_for_a_pair_that_has_fallen_ill(drill, site, nodes):
+    def notice(*_):
+        site.obstacles.append({"found": "it has no LUN", "remedy": "map it"})
+        return {"ret": False}
+
+    nodes.answers["hadrill_notice"] = notice
+    told = drill(steps="controller", yes=True)
+    assert "the pair is not healthy: db2 cannot take over: it has no LUN" in told["error"]
+    assert told["steps"] == [] and site.records == both([])
+
+
 def test_a_plug_is_not_asked_for_where_nothing_could_fence_then(drill):
     assert "only BMCs fence" in drill(steps="plug", yes=True)["steps"][0]["why"]
 
