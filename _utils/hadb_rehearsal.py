@@ -117,6 +117,7 @@ class _Attempt:
         self._injector = self._witness if step.fault == "fence" else target
         self._inspected = rehearsal.inspections
         self._words = step.words.format(target)
+        self._noticed_within = step.seconds
         self._result = verdict.untried(step, "")
         self._look = self._pair.do(drill.look, self._witness)
 
@@ -152,9 +153,9 @@ class _Attempt:
         lasts = step.seconds
         if step.fault == "watchdog":
             # SBD takes a node for dead after msgwait, so that is all the time that its watchdog has.
-            step = self._step = step._replace(seconds=pair.do(sbd.ping, self._witness)(self._target))
+            self._noticed_within = pair.do(sbd.ping, self._witness)(self._target)
             # A resumed sbd resets its node itself, which must not pass for the watchdog.
-            lasts += step.seconds
+            lasts += self._noticed_within
         minions = ",".join(documents.minion_ids(pair.settings).values())
         hadb_interrupts.leaves(
             f"a fault of the step {step.name} ends by itself within {lasts} s, and a fenced node rejoins. "
@@ -183,14 +184,14 @@ class _Attempt:
 
     def _notice(self) -> bool:
         """Wait for the step's sign. Return False where the operator has not acted."""
-        step = self._step
+        step, within = self._step, self._noticed_within
         node = self._target if step.sign in signs.SEEN_BY_TARGET else self._witness
         if not step.sign:
             time.sleep(step.seconds / 2)
             return True
         try:
             notice = self._pair.do(drill.notice, node)
-            is_seen = notice(step.sign, self._target, step.seconds + drill.LEAD, self._before["failures"])
+            is_seen = notice(step.sign, self._target, within + drill.LEAD, self._before["failures"])
         except StillRunning:
             raise
         except Silent as error:
@@ -198,7 +199,7 @@ class _Attempt:
         if step.needs_operator:
             return is_seen
         if not is_seen:
-            raise _Failed(self._undo() or f"{self._words}, but that was not noticed within {step.seconds} s")
+            raise _Failed(self._undo() or f"{self._words}, but that was not noticed within {within} s")
         self._result["noticed"] = round(max(time.monotonic() - self._began, 0), 1)
         return True
 

@@ -11,6 +11,7 @@ from fake_master import both, healthy
 
 from documents import document
 from hadb_core.drill import record, steps
+from hadb_core.ops.drill import LEAD
 from support import load
 
 BACKUP = {"found": "a backup on db1", "remedy": "wait for it"}
@@ -52,6 +53,25 @@ def test_with_sbd_each_watchdog_is_tried_while_its_node_is_passive(drill, site, 
     assert [hit for hit in site.hits if hit[0] == "watchdog"] == [
         ("watchdog", node, "passive") for node in ("db2", "db1")
     ]
+
+
+def test_only_the_watchdog_is_held_to_msgwait_and_not_the_fencing_that_follows(drill, site, nodes):
+    def look(node):
+        # A pill after a silent BMC takes longer than msgwait, which is 60 s here.
+        if site.now > 80 and not site.fencings:
+            site.fence("db2")
+        return site.look(node)
+
+    def notice(_node, _sign, _target, seconds, _failures):
+        patience.append(seconds)
+        return {"ret": True}
+
+    patience = []
+    nodes.settings["fencing"]["sbd"] = SBD
+    nodes.answers |= {"hadrill_look": look, "hadrill_notice": notice}
+    site.reactions["watchdog", "db2", 0] = lambda: None
+    assert verdicts(drill(steps="watchdog-db2", yes=True)) == {"watchdog-db2": "pass"}
+    assert patience == [60 + LEAD]
 
 
 def test_all_steps_need_no_switchover_and_prove_a_nodes_fencing_before_they_rely_on_it(drill, site, capsys):
