@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from hadblab.errors import LabError
 from scenario import budgets
 from scenario.budgets import Budget
-from scenario.faults import dm_table
+from scenario.faults import dm_table, injections
 from scenario.faults.faults import CALM, PIDS, POLL, SEEN_SECONDS, cut_all_paths
 from scenario.scenario import COLD_START, Scenario
 from scenario.stage import Stage, bad_paths, forget
@@ -49,6 +49,8 @@ def cut_all_paths_at_start(stage: Stage) -> None:
     must not hold up the fencing."""
     stage.lab.ask(stage.active, _NEW_SERVER, timeout=SEEN_SECONDS)
     cut_all_paths(stage)
+    # A node that has stopped cleanly is not fenced, and would lack the array for longer than the scenario waits.
+    injections.take_back(stage.lab, stage.active)
 
 
 def cut_paths_of_passive(stage: Stage) -> None:

@@ -5,15 +5,17 @@ from __future__ import annotations
 import shlex
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from hadb_core.drill import faults
 from hadb_core.drill.faults import Fault
 from hadblab import up
+from hadblab.errors import LabError
 from scenario.lab import Lab
 
 # Seconds; longer than a scenario waits for what is to come of a fault.
 _LASTS = 400
+_UNIT = "hadb-test-fault-"
 
 
 def script(fault: Fault, lead: int = 0, unit: str = "") -> str:
@@ -32,6 +34,12 @@ def injected(lab: Lab, node: str, fault: Fault) -> Iterator[None]:
         lab.ask(node, f"systemctl stop {unit}", check=False)
 
 
+def take_back(lab: Lab, node: str) -> None:
+    """End all faults of a node that may have been fenced. One that does not answer boots without them."""
+    with suppress(LabError):
+        lab.ask(node, f"systemctl stop '{_UNIT}*'", check=False)
+
+
 def killed_server(lab: Lab) -> str:
     """Return the shell command that kills the server."""
     return script(faults.killed_server(lab.database["pid_file"], "mysql"))
@@ -39,7 +47,8 @@ def killed_server(lab: Lab) -> str:
 
 def hung_server(lab: Lab) -> str:
     """Return the shell command that stops the server in its tracks."""
-    return script(faults.hung_server(lab.database["pid_file"], "mysql"))
+    # Nothing stops this unit, and its undoing would wake the server that a later scenario has stopped.
+    return script(faults.hung_server(lab.database["pid_file"], "mysql")._replace(undo=()))
 
 
 def silent(lab: Lab, node: str, *networks: str) -> Fault:
@@ -60,4 +69,4 @@ def lost_paths(lab: Lab, node: str, networks: Iterable[str]) -> Fault:
 
 
 def _new_unit() -> str:
-    return f"hadb-test-fault-{time.monotonic_ns()}"
+    return f"{_UNIT}{time.monotonic_ns()}"

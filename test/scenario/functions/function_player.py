@@ -17,9 +17,9 @@ from scenario.functions.function_call import MASTER, OPERATIONS, RUNNERS, SCRATC
 from scenario.lab import Lab, document
 from scenario.wait import until
 
-# Seconds: a script of the table that waits for Corosync's links, and what a runner takes at most.
+# Seconds: a script of the table that waits for Corosync's links, and a runner; the drill waits for two boots.
 _SCRIPT_SECONDS = 90.0
-_RUNNER_SECONDS = 300.0
+_RUNNER_SECONDS = 600.0
 _WATCH_SECONDS = 60.0
 # The bracket keeps the pattern from finding the shell that looks for it.
 _FIND_WATCH = "pgrep -f '[s]alt-run .*hadb.watch' || true"
