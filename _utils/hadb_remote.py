@@ -258,7 +258,8 @@ class Master:
             # A sync would give the nodes the file server's release, not this one.
             return {node: {"error": older.reason, "remedy": older.remedy, "code": MODULES} for node in other}
         document = self.document()
-        broken = [*other, *(node for node, why in answered.failed.items() if not why["silent"])]
+        failing = [node for node, why in answered.failed.items() if not why["silent"] and node not in other]
+        broken = [*other, *failing]
         behind = [
             node
             for node, known in answered.found.items()
@@ -269,7 +270,7 @@ class Master:
         if not broken and not refresh:
             return {}
         again = {node: minion for node, minion in self.nodes().items() if node in (*broken, *behind)}
-        synced = self._sync(again, refresh, copies=upgrades or broken != other) if broken else Synced()
+        synced = self._sync(again, refresh, copies=upgrades or bool(failing)) if broken else Synced()
         if not broken:
             self.refresh_pillar(again)
         second = self._facts_of(again, topics, quick, claim)
@@ -388,7 +389,10 @@ def _without_turn(found: Mapping[str, Any]) -> hadb_turn.Answers:
 
 
 def _with_other_release(answered: remote.Answers[Any]) -> list[str]:
-    return [node for node, known in answered.found.items() if prerequisites.has_other_release(known)]
+    return [
+        *(node for node, known in answered.found.items() if prerequisites.has_other_release(known)),
+        *(node for node, why in answered.failed.items() if prerequisites.is_of_other_release(why["error"])),
+    ]
 
 
 def _why_other_code(stale: Finding | None) -> Error:

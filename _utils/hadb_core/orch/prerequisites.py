@@ -13,6 +13,8 @@ from hadb_core.pillar.document import digest
 
 # What the master itself works with; it has no use for the other modules, and some sites keep them off it.
 _MASTERS = re.compile(r"utils/hadb_|(modules|states|runners)/(hadb\w*|corosync)\.py$")
+# What hadb, and what Salt, says of a question that has a topic or an argument of a later release.
+_NOT_UNDERSTOOD = re.compile(r"does not know the topics |The following keyword arguments are not valid: ")
 
 
 def older(outdated: Collection[str], environment: str = "base") -> Refused | None:
@@ -37,6 +39,11 @@ def older(outdated: Collection[str], environment: str = "base") -> Refused | Non
 def has_other_release(answer: Mapping[str, Any]) -> bool:
     """Return whether a node's facts come from other code than this. Then nothing else in them may be read."""
     return answer.get("release") != VERSION
+
+
+def is_of_other_release(error: str) -> bool:
+    """Return whether a node has given no facts because its code works, but does not know all that it was asked."""
+    return bool(_NOT_UNDERSTOOD.search(error))
 
 
 def stale(node: str, version: Mapping[str, Any]) -> Finding | None:

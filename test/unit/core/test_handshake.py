@@ -19,6 +19,15 @@ CURRENT = {"cluster": cluster(), "takeover": READY}
 # Nothing but the release may be read of it.
 OLD_FACTS = {"release": None, "digest": None, "cluster": "of another form"}
 NOT_LOADED = {"ret": "'hadb.facts' is not available.", "retcode": 254}
+# What 1.3.0 makes of today's questions.
+NEW_TOPIC = {
+    "ret": "ERROR: hadb on this minion does not know the topics drill. What to do: `salt-run hadb.check`",
+    "retcode": 1,
+}
+NEW_ARGUMENT = {
+    "ret": "ERROR executing 'hadb.facts': The following keyword arguments are not valid: turn={'who': 'me'}",
+    "retcode": 1,
+}
 IN_MEMORY = {**GOOD, "core": "1.3.0", "stale": ["hadb_core.process"]}
 PACKAGED = {**GOOD, "core": "1.3.0", "module_path": "/opt/site-packages/saltext/hadb/modules/hadb.py"}
 LINE = "WARNING: database on db1, db2 cannot take over: it is in standby"
@@ -43,8 +52,9 @@ def run(nodes, tmp_path):
     return run
 
 
-def test_a_node_of_another_release_is_synced_and_asked_again(nodes, run):
-    nodes.answers |= {"hadb_facts": [{"db1": CURRENT, "db2": OLD_FACTS}, both(CURRENT)], **synced(OTHER)}
+@pytest.mark.parametrize("facts", [OLD_FACTS, NEW_ARGUMENT])
+def test_a_node_of_another_release_is_synced_and_asked_again(nodes, run, facts):
+    nodes.answers |= {"hadb_facts": [{"db1": CURRENT, "db2": facts}, both(CURRENT)], **synced(OTHER)}
     assert run("hadb_operate", "switchover", "db1") == {"result": "db1 has the database already"}
     assert "saltutil.sync_modules" in nodes.questions
 
@@ -86,6 +96,7 @@ def test_a_forced_move_goes_through_the_node_that_has_the_right_code(nodes, run,
     ("facts", "version", "lines"),
     [
         (OLD_FACTS, PACKAGED, {"pacemaker_headline": both(LINE)}),
+        (NEW_TOPIC, PACKAGED, {"pacemaker_headline": both(LINE)}),
         (
             NOT_LOADED,
             IN_MEMORY,
@@ -104,8 +115,9 @@ def test_where_both_keep_other_code_the_status_is_their_own_line(nodes, run, fac
     assert "nothing was changed" in run("hadb_operate", "switchover", force=True)["error"]
 
 
-def test_the_status_leaves_a_node_that_works_its_release(nodes, run):
-    nodes.answers |= {"hadb_facts": {"db1": CURRENT, "db2": OLD_FACTS}, "hadb_version": both(OTHER)}
+@pytest.mark.parametrize("facts", [OLD_FACTS, NEW_TOPIC])
+def test_the_status_leaves_a_node_that_works_its_release(nodes, run, facts):
+    nodes.answers |= {"hadb_facts": {"db1": CURRENT, "db2": facts}, "hadb_version": both(OTHER)}
     assert "`salt-run hadb.check` syncs them" in run("hadb", "status")["nodes"]["db2"]
     assert set(nodes.questions) == {"hadb.facts", "hadb.version"}
 
@@ -121,8 +133,9 @@ def test_a_salt_call_that_prints_no_json_leaves_the_minions_own_failure(nodes, r
     assert "it has no function" in run("hadb_history", "history", days=2)["error"]
 
 
-def test_a_master_that_is_behind_its_file_server_syncs_nobody_and_names_itself(nodes, run):
-    nodes.answers["hadb_facts"] = {"db1": CURRENT, "db2": {"release": "9.0.0"}}
+@pytest.mark.parametrize("facts", [{"release": "9.0.0"}, NEW_ARGUMENT])
+def test_a_master_that_is_behind_its_file_server_syncs_nobody_and_names_itself(nodes, run, facts):
+    nodes.answers["hadb_facts"] = {"db1": CURRENT, "db2": facts}
     nodes.outdated = ["utils/hadb_core/__init__.py"]
     assert "`salt-run saltutil.sync_all`" in run("hadb_operate", "switchover")["error"]
     assert nodes.questions == ["hadb.facts"]
