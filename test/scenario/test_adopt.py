@@ -86,6 +86,10 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
             record,
         )
         told_of = {line.split()[1].rstrip(":") for line in foreseen["changed"] if line.startswith("server ")}
+        # The server keeps a role as an account without a host.
+        told_of |= {
+            line.split()[1].replace(":", "@") for line in foreseen["changed"] if line.startswith("role ")
+        }
         after = _as_it_runs(lab)
         differing = {
             name: (before.get(name), after.get(name))

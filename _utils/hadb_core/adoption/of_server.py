@@ -158,6 +158,11 @@ def accounts(
     # Without its sessions: what is refused must not depend on who is logged in during the preview.
     access = db_access.plan(dataclasses.replace(facts, sessions=()), target)
     yield from (refused("account", one.found, one.remedy) for one in access.held_back)
+    marking = (one for one in access.changes if one.does is db_access.Does.MARK and one.new)
+    if names := ", ".join(sorted({one.account.name for one in marking})):
+        yield changed(
+            f"role {db_accounts.MARK}", None, f"granted to {names}", "at once; it has no privileges"
+        )
     changes = [one for one in access.changes if one.does is not db_access.Does.MARK]
     for one in changes:
         name = one.account.name

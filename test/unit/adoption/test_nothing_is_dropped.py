@@ -180,6 +180,18 @@ def test_any_account_is_shown_and_none_is_changed(name, host, plugin, tls):
     assert [line for line in preview["changed"] if "@" in line] == preview["refused"] == []
 
 
+def test_the_role_that_marks_the_pillars_accounts_is_announced():
+    def roles(*accounts):
+        _, preview = adopted(server={**SERVER, "accounts": accounts})
+        return [line.partition(" (")[0] for line in preview["changed"] if line.startswith("role ")]
+
+    of_the_site = account("heat", roles={("boss", None)})
+    assert roles(account(), account("glance"), of_the_site) == [
+        "role hadb_pillar: not set -> granted to glance, nova"
+    ]
+    assert roles(account(is_marked=True)) == []
+
+
 def test_what_the_pillar_would_close_is_refused_and_what_it_cannot_say_is_left_to_others():
     accounts = [account(), account("heat", roles={("boss", None)})]
     assert adopted(server={**SERVER, "accounts": accounts})[0]["database"]["other_accounts"] == ["heat"]
