@@ -43,6 +43,7 @@ class Rehearsal:
     def __init__(self, pair: Pair, is_strict: bool, force: bool) -> None:
         self.pair, self._is_strict, self._force = pair, is_strict, force
         self.inspections: dict[str, Inspection] = {}
+        self.fencings: list[list[str]] = []
         self.warnings: list[str] = []
         objections = self.objections(pair.active)
         if objections:
@@ -50,12 +51,14 @@ class Rehearsal:
         self.record = record.latest(entry for seen in self.inspections.values() for entry in seen["record"])
 
     def objections(self, through: str, view: Sight | None = None) -> list[Objection]:
-        """Return why the pair is not healthy. Where it is, its roles and ``inspections`` are up to date."""
+        """Return why the pair is not healthy. If it is, roles, ``inspections`` and ``fencings`` are up to date."""
         pair = self.pair
         takeover = pair.do(readiness.takeover, through)()
-        found = verdict.objections(takeover, view or pair.do(drill.look, through)(), self._is_strict)
+        view = view or pair.do(drill.look, through)()
+        found = verdict.objections(takeover, view, self._is_strict)
         if found:
             return found
+        self.fencings = view["fencings"]
         pair.active, pair.passive = takeover["active"], takeover["node"]
         inspected = pair.on_both(drill.inspect)()
         # After a boot the cluster may be there before the minion.
@@ -173,6 +176,8 @@ class _Attempt:
                 break
         else:
             raise HadbError(f"from {self._witness} to {vip}, {verdict.no_commits(commits)}")
+        # A witness that has just booted hears of the earlier fencings only seconds after it has joined.
+        self._before["fencings"] = [*self._before["fencings"], *self._rehearsal.fencings]
         if self._before["lost"] or self._before["active"] != pair.active:
             raise HadbError(f"the cluster has changed since it was found healthy: {pair.command('status')}")
         if step.needs_operator:

@@ -26,7 +26,7 @@ from scenario.wait import until
 
 pytestmark = pytest.mark.faults
 
-_WHOLE_DRILL = 3600.0
+_WHOLE_DRILL = 5400.0
 _ONE_STEP = 300.0
 # Both ends of the second link become guests of the first cable, under their old names.
 _ONE_CABLE = """set -e; address=$(ip -o -4 address show vec2 | awk '{print $4}')

@@ -237,6 +237,16 @@ def test_a_fault_that_never_came_is_not_blamed_for_a_pair_that_has_fallen_ill(dr
     assert told["steps"] == [] and site.records == both([])
 
 
+def test_a_fencing_that_a_rebooted_witness_hears_of_late_is_not_the_next_steps(drill, site, nodes):
+    def look(node):
+        is_untold = site.boots[node] > 1 and len(site.hits) == 1
+        return {**site.look(node), **({"fencings": []} if is_untold else {})}
+
+    nodes.answers["hadrill_look"] = look
+    told = drill(yes=True)
+    assert [(one["verdict"], one["fenced"]) for one in told["steps"]] == [("pass", ["db2"]), ("pass", ["db1"])]
+
+
 def test_a_plug_is_not_asked_for_where_nothing_could_fence_then(drill):
     assert "only BMCs fence" in drill(steps="plug", yes=True)["steps"][0]["why"]
 
