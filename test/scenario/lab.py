@@ -42,9 +42,9 @@ ARRAY_CARD = "vec0"
 # The nodes' route to the clients behind the router (hadblab/router.py).
 BEHIND, ROUTER = "10.99.0.0/24", "10.20.0.2"
 
-# Seconds; two busy cores. A run from blank takes minutes, everything else far less.
+# Seconds; two busy cores. A run from blank takes up to a quarter of an hour on Linux 6.1, everything else far less.
 UP_SECONDS = 900.0
-ORCHESTRATION_SECONDS = 900.0
+ORCHESTRATION_SECONDS = 1800.0
 VERB_SECONDS = 300.0
 ASK_SECONDS = 30.0
 # Of a node that boots the first packets are lost, and TCP sends the next ones after 1, 2, 4 and 8 s (RFC 6298, 5.5): who asks

@@ -130,6 +130,8 @@ class _Build:
         return self._cache.get(Artefact("keys", digest("keys")), build)
 
     def _kernel_of_nodes(self, distro: str, portable: Future[Path]) -> Path:
+        if os.environ.get("HADB_LAB_FAST_KERNEL") == "1":
+            return portable.result()
         own = self._kernel(SUITES[distro])
         if image_kernel.boots(own):
             return own
