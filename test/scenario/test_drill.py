@@ -46,6 +46,10 @@ overrides {
 }
 END
 multipathd reconfigure all"""
+# The spare LUN has no map, so each command of LVM reads it on both paths. That would give the dead one away.
+_NO_SPARE_LUN = """for disk in $(readlink -f /dev/disk/by-path/*-lun-1); do
+    echo 1 >/sys/block/$(basename $disk)/device/delete
+done"""
 
 
 class Drill:
@@ -219,6 +223,7 @@ def test_two_links_on_one_cable_fail_that_cables_step(converged: Lab, session: S
 def test_a_path_that_carries_nothing_fails_its_step(converged: Lab, session: Session) -> None:
     session.touched()
     lab, home = converged, home_of(converged)
+    lab.ask(home, _NO_SPARE_LUN)
     lab.ask(home, _SECOND_PATH_IDLE)
     # multipathd and udev read each path anew, some seconds later. A read that met the cut would give the path away.
     time.sleep(2 * CALM)
