@@ -44,7 +44,7 @@ READS = {
     "dbbackup.running": {},
     "hadb.version": GOOD,
     "hadrill.inspect": {"survey": SURVEY, "weaknesses": [], "record": []},
-    "hadrill.look": {"active": "db1", "idle_devices": []},
+    "hadrill.look": {"active": "db1", "idle_devices": [], "fencings": []},
     "pacemaker.takeover": READY,
     "saltutil.refresh_pillar": True,
     "pacemaker.adoption": {"goes": ["group g"], "under_way": False, "remarks": []},

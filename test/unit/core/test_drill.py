@@ -244,7 +244,10 @@ def test_a_fencing_that_a_rebooted_witness_hears_of_late_is_not_the_next_steps(d
 
     nodes.answers["hadrill_look"] = look
     told = drill(yes=True)
-    assert [(one["verdict"], one["fenced"]) for one in told["steps"]] == [("pass", ["db2"]), ("pass", ["db1"])]
+    assert [(one["verdict"], one["fenced"]) for one in told["steps"]] == [
+        ("pass", ["db2"]),
+        ("pass", ["db1"]),
+    ]
 
 
 def test_a_plug_is_not_asked_for_where_nothing_could_fence_then(drill):
