@@ -162,7 +162,9 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
     assert told["refused"] == [] and {"server wait_timeout: 77", "server binlog_do_db: nova,keystone"} <= set(
         told["kept"]
     )
-    changed = {line.split()[1].rstrip(":") for line in told["changed"]}
+    (role,) = (line for line in told["changed"] if not line.startswith("server "))
+    assert role.startswith("role hadb_pillar: not set -> granted to nova")
+    changed = {line.split()[1].rstrip(":") for line in told["changed"] if line != role}
     assert changed <= {
         "sync_binlog",
         "innodb_flush_method",
@@ -171,6 +173,7 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
         "open_files_limit",
         "tmpdir",
         "slave_load_tmpdir",
+        "replica_load_tmpdir",
         "innodb_temp_data_file_path",
         "tmp_disk_table_size",
         "max_tmp_session_space_usage",
