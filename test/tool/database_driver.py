@@ -129,8 +129,8 @@ def with_host(kind: str, name: str, function: str) -> Callable[..., Any]:
     if kind == "ops":
         operation = getattr(importlib.import_module(f"hadb_core.ops.{name}"), function)
         return partial(operation, host) if "host" in inspect.signature(operation).parameters else operation
-    # The real one imports Salt.
-    minion = sys.modules["hadb_minion"] = ModuleType("hadb_minion")
+    # The real ones import Salt.
+    minion = sys.modules["hadb_minion"] = sys.modules["hadb_lasting"] = ModuleType("hadb_minion")
     vars(minion)["host"] = lambda _dunders: host
     return getattr(load(FORMULA / kind / f"{name}.py", {}), function)
 

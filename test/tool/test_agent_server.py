@@ -286,7 +286,7 @@ def test_a_server_without_a_free_connection_is_alive(db: Database) -> None:
 def test_the_server_outlives_its_supervisor(db: Database) -> None:
     pid = db.started()
     supervisor = int(Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()[1])
-    assert Path(f"/proc/{supervisor}/cmdline").read_bytes().endswith(b"/server\0supervise\0")
+    assert b"/server\0supervise\0" in Path(f"/proc/{supervisor}/cmdline").read_bytes()
     kill(supervisor, signal.SIGKILL)
     wait_until(lambda: not alive(supervisor))
     assert db.does("monitor", depth=10) == SUCCESS
