@@ -56,6 +56,10 @@ def icmap(nodes: Pair, node: str) -> corosync_runtime.Cmap:
     return corosync_ops._cmap(nodes.host(node), "icmap")
 
 
+def stats(nodes: Pair) -> corosync_runtime.Cmap:
+    return corosync_ops._cmap(nodes.host("db1"), "stats")
+
+
 def formed(nodes: Pair, corosync: ModuleType) -> None:
     for node in NODES:
         nodes.start(node)
@@ -112,19 +116,19 @@ def test_a_disk_that_takes_no_writes_does_not_end_corosync_when_the_other_node_i
 
 def test_a_cut_cable_shows_its_link_down_and_costs_no_member(nodes: Pair, corosync: ModuleType) -> None:
     formed(nodes, corosync)
-    rounds = corosync._cmap("stats")["stats.srp.gather_entered"]
+    rounds = stats(nodes)["stats.srp.gather_entered"]
     # At once: libknet is slowest to give up a link that has just come up.
     nodes.cut(0)
     until(lambda: peers(corosync) == [False, True])
     assert corosync.membership()["members"] == ["db1", "db2"]
     nodes.heal(0)
     until(lambda: peers(corosync) == [True, True])
-    assert corosync._cmap("stats")["stats.srp.gather_entered"] == rounds, "the token was lost"
+    assert stats(nodes)["stats.srp.gather_entered"] == rounds, "the token was lost"
 
 
 def test_a_short_silence_or_an_interface_that_goes_down_costs_no_token(nodes: Pair, corosync: ModuleType) -> None:
     def count(what: str) -> int:
-        return corosync._cmap("stats")[f"stats.{what}"]
+        return stats(nodes)[f"stats.{what}"]
 
     def wait_for_pongs(many: int) -> None:
         pongs = "knet.node2.link1.rx_pong_packets"
@@ -239,7 +243,7 @@ def test_a_reload_to_the_token_of_an_lacp_bond_keeps_the_membership_and_outlasts
 
     def losses() -> list[int]:
         keys = ("stats.srp.gather_entered", "stats.knet.node2.link0.down_count")
-        return [corosync._cmap("stats")[key] for key in keys]
+        return [stats(nodes)[key] for key in keys]
 
     def silence() -> None:
         nodes.disturb(bond.failover_ms)

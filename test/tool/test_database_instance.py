@@ -403,7 +403,7 @@ def test_a_failing_statement_makes_no_account_and_shows_no_statement(instance: N
 @everywhere
 def test_versions_name_server_and_client(node: Node) -> None:
     versions = node.call("dbinstance.versions")
-    assert {"bookworm": "10.11.", "trixie": "11.8.", "sid": "9.", "mysql-8.0": "8.0."}[
+    assert {"bookworm": "10.11.", "trixie": "11.8.", "sid": "9.", "mysql-8.0": "8.0.", "mysql-8.4": "8.4."}[
         node.suite
     ] in versions["server"]
     assert set(versions) == {"server", "client"}

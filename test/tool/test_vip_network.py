@@ -204,7 +204,7 @@ def test_a_guest_on_the_bridge_does_not_hide_a_lost_uplink(site, monkeypatch, ni
     assert site.after(10) == "network-lost"
     assert site.server.does(lookout.look, site.node, False)[0] == "lost"
     # The control: taken for an uplink, the guest's port hides the loss.
-    monkeypatch.setattr(bridge, "_LOCAL_KINDS", ())
+    monkeypatch.setattr(bridge.network, "GUEST_KINDS", ())
     assert site.after(15) is None
     assert site.server.does(lookout.look, site.node, False)[0] == "ok"
 
