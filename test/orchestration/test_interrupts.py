@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 from conftest import Site
 from scenario.wait import until
@@ -173,9 +174,16 @@ def test_no_step_follows_a_sigterm_and_the_printed_command_does_the_rest(built: 
 def test_a_restore_goes_on_through_the_restart_of_its_minion(built: Site) -> None:
     with _started(built, "salt-run hadb.restore replace=True") as restore:
         restore.wait_for("still at the restore")
+        minion = psutil.Process(built.minions["db1"].pid)
+        running = "salt db1 saltutil.is_running dbbackup.restore"
+        (job,) = _typed(built, running)["db1"]
+        # The factory kills all that descends from a minion, as systemd does with its cgroup.
+        until(
+            lambda: minion not in psutil.Process(job["pid"]).parents(), _SECONDS, "the job stays the minion's"
+        )
         with built.minions["db1"].stopped():
             pass
-        (job,) = _typed(built, "salt db1 saltutil.is_running dbbackup.restore")["db1"]
+        assert [one["jid"] for one in _typed(built, running)["db1"]] == [job["jid"]]
         _release(built)
         _await(built, "ended restore")
         ended = f"salt-run jobs.lookup_jid {job['jid']}"

@@ -308,12 +308,13 @@ def test_a_replay_that_fails_names_the_commit_and_the_last_one_before_it(site):
     site.backup()
     site.insert(3)
     before = site.last_commit()
-    site.query("SET sql_log_bin = 0", "CREATE USER ghost")
-    site.query("ALTER USER ghost IDENTIFIED BY 'very-secret'")
+    site.query("SET sql_log_bin = 0", "CREATE TABLE shop.ghost (id INT)")
+    # A replay passes over a missing account, so the password is in a statement on a table.
+    site.query("ALTER TABLE shop.ghost COMMENT 'IDENTIFIED BY very-secret'")
     failing = site.last_commit()
     site.insert(4)
     with pytest.raises(
-        Failed, match=f"fails at commit {failing} of .*`ALTER USER .*ghost.*: .*failed for"
+        Failed, match=f"fails at commit {failing} of .*`.*ALTER TABLE .*ghost.*: .*doesn't exist"
     ) as failure:
         site.restore("now")
     assert "very-secret" not in str(failure.value) and site.rows() == [1, 2, 3, 4]

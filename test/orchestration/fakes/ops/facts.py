@@ -21,6 +21,7 @@ def facts(host, topics, pillar=None, turn=None):
     known = json.loads((place / f"{'built' if built else 'blank'}.json").read_text())[host.minion_id]
     known["system"].update(time=time.time(), salt=host.salt_version, digest=documents.digest(settings))
     known |= {"sbd": sbd.status(host, settings), "offsite": "", "clock": time.time()}
+    known["drill"] = {"error": "a pretended node has no hardware"}
     if "top" in topics:
         known["top"] = host.top_environments()
     if built:
