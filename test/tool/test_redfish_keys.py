@@ -37,7 +37,8 @@ from hadb_core.orch.remote import Answers
 from hadb_core.process import directly
 from support import load, offered
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+# The tests share their addresses, and those of a timed file stay with one worker.
+pytestmark = [pytest.mark.timed, pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
 
 ADDRESSES = {"db1": "127.0.6.51", "db2": "127.0.6.52"}
 SPARE, USER, SECRET = "127.0.6.53", "hadb", "tool-test-redfish"
@@ -196,7 +197,7 @@ def test_a_deploy_gives_both_nodes_both_keys_once(site: Site) -> None:
 @pytest.mark.parametrize(
     ("harm", "words"),
     [
-        (lambda site: site.bmc("db2").update(address=SPARE), "does not answer"),
+        (lambda site: site.bmc("db2").update(address=SPARE), "the connection to the BMC is refused"),
         (lambda site: site.bmc("db2").update(username="other"), "has a different password"),
         (lambda site: site.bmcs["db2"].machine.update(PowerState="Off"), "another machine's BMC"),
         (
