@@ -1,5 +1,6 @@
 """A new site's pillar, written from what its two nodes tell."""
 
+import os
 from pathlib import Path
 from typing import Any
 
@@ -43,10 +44,10 @@ def discover(first: str, second: str, to: str = "", test: bool = False) -> Any:
 
         salt-run hadb.discover db1 db2
     """
-    if to and Path(to).exists():
-        raise Refused(f"{to} is there already", "name another file")
     if to and not test:
         hadb_salt.refuse_unwritable(to, f"to=/var/tmp/{Path(to).name}")
+    if to and os.access(to, os.F_OK):
+        raise Refused(f"{to} is there already", "name another file")
     minions = {name: name for name in (first, second)}
     if len(minions) != 2:
         raise Refused("a cluster has two nodes", f"`salt-run hadb.discover {first} OTHER`")

@@ -47,9 +47,9 @@ def report(name: str = "", hours: int = 24, cluster: str | None = None) -> dict[
         cluster = name
     name = name or time.strftime("hadb-%Y%m%d-%H%M%S")
     path = Path(f"{name}.tar.gz").absolute()
+    hadb_salt.refuse_unwritable(path, f"salt-run hadb.report /var/tmp/{Path(name).name}")
     if path.exists():
         raise Refused(f"{path} is there already", "name another one")
-    hadb_salt.refuse_unwritable(path, f"salt-run hadb.report /var/tmp/{Path(name).name}")
     master = hadb_remote.master_for(__opts__, cluster)
     answered = master.ask_any_release(support_data.collect)(int(hours))
     if not answered.found:

@@ -12,7 +12,7 @@ from typing import Any
 
 import hadb_interrupts
 import hadb_turn
-from hadb_core import arguments, files
+from hadb_core import arguments
 from hadb_core.errors import HadbError, Refused
 
 Verb = Callable[..., dict[str, Any]]
@@ -97,8 +97,9 @@ def _show_any_names(wrapper: Verb) -> None:
 
 def refuse_unwritable(path: str | Path, instead: str) -> None:
     """Raise Refused where the user that the master runs as cannot make a file; ``instead`` is the argument that would do."""
-    folder = files.nearest(Path(path).absolute().parent)
-    if not os.access(folder, os.W_OK):
+    # Not Path.exists, which raises below a directory that this user may not enter, such as /root.
+    folder = next(one for one in Path(path).absolute().parents if os.access(one, os.F_OK))
+    if not os.access(folder, os.W_OK | os.X_OK):
         user = pwd.getpwuid(os.getuid()).pw_name
         raise Refused(
             f"the Salt master runs as user {user}, who cannot write to {folder}",

@@ -40,9 +40,28 @@ def test_memory_is_compared_before_a_server_is_installed(monkeypatch):
 def test_a_place_that_the_masters_user_cannot_write_to_is_refused_before_any_work(monkeypatch, tmp_path):
     nodes = healthy(monkeypatch)
     hadb_salt.refuse_unwritable(tmp_path / "new/hadb.sls", "")
-    monkeypatch.setattr("os.access", lambda *_: False)
+    monkeypatch.setattr("os.access", lambda _, mode: mode == os.F_OK)
     told = load("_runners/hadb_discover.py").discover("db1", "db2", to=str(tmp_path / "hadb.sls"))
     assert f"user {pwd.getpwuid(os.getuid()).pw_name}, who cannot write to {tmp_path}" in told["error"]
+    assert nodes.asked == []
+
+
+def test_a_place_that_the_masters_user_cannot_even_enter_is_refused(monkeypatch, tmp_path):
+    nodes = healthy(monkeypatch)
+    report, discover = load("_runners/hadb_report.py").report, load("_runners/hadb_discover.py").discover
+    home, own = tmp_path / "home", os.getresuid()
+    home.mkdir(mode=0)
+    user = own[0] or pwd.getpwnam("nobody").pw_uid
+    os.setresuid(user, user, own[2])
+    try:
+        told = [
+            report(str(home / "cases/123"), cluster="nova-db"),
+            discover("db1", "db2", to=str(home / "hadb.sls")),
+        ]
+    finally:
+        os.setresuid(*own)
+        home.chmod(0o700)
+    assert all("who cannot write to" in one["error"] and "/var/tmp/" in one["error"] for one in told)
     assert nodes.asked == []
 
 
