@@ -8,7 +8,7 @@ is the form that it stores (see ``hadb_core.database.db_password``).
 from collections.abc import Sequence
 
 from hadb_core import arguments
-from hadb_core.database import db_accounts, db_audit, db_facts
+from hadb_core.database import db_accounts, db_audit, db_facts, db_rotation
 from hadb_core.ops import accounts as accounts_ops
 from hadb_core.ops import server
 from hadb_minion import host
@@ -84,3 +84,15 @@ def access(apply: bool = False, close: str | Sequence[str] = ()) -> db_audit.Rep
         salt db1 dbcontent.access
     """
     return accounts_ops.access(host(globals()), apply, close)
+
+
+def rotations() -> dict[str, db_rotation.Rotation]:
+    """Internal. Return the accounts whose password is being changed: ``{name: {"found", "is_applied"}}``.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt db1 dbcontent.rotations
+    """
+    return accounts_ops.rotations(host(globals()))

@@ -144,7 +144,7 @@ def settle(
     config, socket, flavour
         As for ``pending``.
     test
-        Dry run: only say what would be done.
+        Dry run: return ``{"would": {name: {"file", "in_force", "applies"}}}``.
 
     Returns ``{"done": {name: {"file", "in_force"}}, "left": {name: {"file", "in_force"}}}``: what is left waits for the
     server's next start. ``adjusted`` has those that the server has cut or rounded: no start changes that.

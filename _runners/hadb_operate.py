@@ -5,6 +5,7 @@ from typing import Any
 import hadb_interrupts
 import hadb_salt
 import hadb_upgrade
+from hadb_core.database import db_pending
 from hadb_core.errors import HadbError, Refused
 from hadb_core.ops import moves as moves_ops
 from hadb_core.ops import server, server_online
@@ -158,10 +159,14 @@ def maintain(
 
 @_command
 def pending(
-    cluster: str | None = None, apply: bool = False, test: bool = False, force: bool = False
+    cluster: str | None = None,
+    apply: bool = False,
+    test: bool = False,
+    force: bool = False,
+    online: bool = False,
 ) -> dict[str, Any]:
     """
-    List the server settings that are not applied yet, or apply them.
+    List the server settings that are not applied yet and what each costs, or apply them.
 
     cluster
         If the master manages several clusters: the ``cluster_name`` of one, or one of its minions.
@@ -173,22 +178,26 @@ def pending(
     force
         Move the database even if a backup or restore runs, or a transaction does not end. The result names what
         was cut off.
+    online
+        With ``apply``: never move the database. The settings that need a switchover stay ``waiting``.
 
     Without ``apply``, nothing changes. The result looks like
-    ``{"waiting": {name: {"file": "500", "in_force": "4096"}}}``.
+    ``{"waiting": {name: {"file": "500", "in_force": "4096", "applies": "online"}}}``, or has ``needs a switchover``.
 
     CLI Example:
 
     .. code-block:: bash
 
         salt-run hadb.pending
+        salt-run hadb.pending apply=True online=True
         salt-run hadb.pending apply=True
     """
     pair = Pair(__opts__, cluster)
     pair.require_database()
     if test or not apply:
-        return {"waiting": pair.do(server.pending, pair.active)(*_server(pair))}
-    hadb_interrupts.leaves(f"{pair.command('pending', apply=True)} applies the settings that are left")
+        return {"waiting": pair.do(server_online.settle, pair.active)(*_server(pair), test=True)["would"]}
+    again = pair.command("pending", apply=True, online=online)
+    hadb_interrupts.leaves(f"{again} applies the settings that are left")
     settled = pair.do(server_online.settle, pair.active)(*_server(pair))
     if adjusted := settled.get("adjusted"):
         raise Refused(
@@ -202,6 +211,14 @@ def pending(
         )
     if not settled["left"]:
         return {"result": "all settings are applied", "online": settled["done"]}
+    if online:
+        return {
+            "result": f"nothing was moved; {pair.command('pending', apply=True)} applies the rest by a switchover",
+            "online": settled["done"],
+            "waiting": {
+                name: {**one, "applies": db_pending.BY_SWITCHOVER} for name, one in settled["left"].items()
+            },
+        }
     to = pair.passive
     pair.refuse_unable(to)
     pair.refuse_newer_server(to, "`salt-run hadb.switchover major=True` applies the settings too")

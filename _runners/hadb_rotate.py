@@ -6,8 +6,9 @@ from typing import Any
 
 import hadb_interrupts
 import hadb_salt
-from hadb_core.errors import Refused
+from hadb_core.errors import HadbError, Invalid, Refused
 from hadb_core.fencing import bmc_keys, ipmi_passwords
+from hadb_core.ops import accounts as accounts_ops
 from hadb_core.ops import bmc as bmc_ops
 from hadb_core.ops import bmc_passwords, bmc_trust, corosync, corosync_key
 from hadb_pair import Pair, say
@@ -45,7 +46,8 @@ def rotate(
     fingerprint
         With ``bmc``: accept the new key, if it is this one and the BMC passes the checks of login and identity.
 
-    A database account accepts both passwords while the pillar has its ``old_password``.
+    ``accounts`` says which passwords the running server accepts, for each account that has an ``old_password``
+    or differs from the pillar. ``hadb.accounts apply=True`` applies those.
 
     CLI Example:
 
@@ -74,14 +76,29 @@ def rotate(
         for node, known in pair.settings["nodes"].items()
         if "new_password" in known.get("bmc", {})
     }
-    accounts = {
-        name: "both passwords work; when every client has the new one, take `old_password` out and run hadb.orch"
-        for name, account in pair.settings["database"]["accounts"].items()
-        if "old_password" in account
-    }
+    accounts = _accounts(pair)
     if not bmcs and not accounts:
         return {"result": "the pillar replaces no password"}
     return {"bmcs": bmcs, "accounts": accounts}
+
+
+def _accounts(pair: Pair) -> dict[str, str] | str:
+    """Return the next step for each account whose password is being changed, or why that is unknown."""
+    try:
+        pair.require_database()
+        if faults := pair.refresh_pillar(pair.active):
+            raise Invalid(faults)
+        rotations = pair.do(accounts_ops.rotations, pair.active)()
+    except HadbError as error:
+        # What was done to a BMC is told all the same.
+        return f"unknown: {error}"
+    apply = pair.command("accounts", apply=True)
+    return {
+        name: f"{one['found']}; when every client has the new one, take `old_password` out and run {apply}"
+        if one["is_applied"]
+        else f"not applied: {one['found']}. Run {apply}"
+        for name, one in rotations.items()
+    }
 
 
 def _accept(pair: Pair, name: str, fingerprint: str | None, test: bool) -> dict[str, Any]:

@@ -287,3 +287,26 @@ def test_rows_that_were_deleted_without_a_flush_give_no_access(site):
     assert site.can("old", OLD) and site.can("nova", OLD, "USE nova_api")
     assert sorted(site.deploy(nova=nova())["changes"]) == ["access of nova@%", "access of old@%"]
     assert not site.can("old", OLD) and not site.can("nova", OLD, "USE nova_api")
+
+
+def test_a_rotation_is_told_as_the_server_has_it(site):
+    def told(**account):
+        site.pillar = {"hadb": {"database": {"accounts": {"nova": nova(**account)}}}}
+        found = site.call("dbcontent.rotations")
+        return found and (found["nova"]["is_applied"], found["nova"]["found"])
+
+    def works():
+        return [password for password in (OLD, NEW) if site.can("nova", password)]
+
+    stray = "a login that the pillar does not have works for nova@%"
+    assert told() == (False, "the server has no such account that is open")
+    site.deploy(nova=nova())
+    assert told() == {} and works() == [OLD]
+    assert told(password=NEW, old_password=OLD) == (False, "`password` is refused for nova@%")
+    assert told(password=NEW) == (False, f"`password` is refused for nova@%; {stray}")
+    site.deploy(nova=nova(NEW, old_password=OLD))
+    assert told(password=NEW, old_password=OLD) == (True, "both passwords work") and works() == [OLD, NEW]
+    assert told(password=NEW) == (False, stray)
+    site.deploy(nova=nova(NEW))
+    assert told(password=NEW) == {} and works() == [NEW]
+    assert told(password=NEW, old_password=OLD) == (False, "`old_password` is refused for nova@%")

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 from chroots import EACH_SERVER, SERVERS, WITH_MARIADB, in_faults
-from database_chroot import REPO, Node, small
+from database_chroot import REPO, Node, database, small
 
 from hadb_core.database import db_heeded, db_open_files, db_trial
 
@@ -221,3 +221,38 @@ def test_a_secret_that_waits_for_the_next_start_is_not_shown(node: Node) -> None
     settled = node.call("dbinstance.settle", flavour=node.flavour)
     assert settled["left"]["init_connect"] == {"file": "(hidden)", "in_force": "(hidden)"}
     assert node.sql("SELECT @@init_connect") == "SET @password=1234567"
+
+
+def test_a_dry_run_changes_nothing_and_foresees_what_needs_a_switchover(node: Node) -> None:
+    settings = small(node.flavour, wait_timeout=77)
+    node.made(settings)
+    node.start()
+    online = {
+        "max_connections": 321,
+        "long_query_time": 0.5,
+        "slow_query_log": "ON",
+        "sql_mode": "STRICT_ALL_TABLES",
+        "innodb_io_capacity": 300,
+        "innodb_log_file_size": "128M",
+        "innodb_buffer_pool_size": "256M",
+        "read_only": "ON",
+    }
+    static = {
+        "innodb_buffer_pool_load_at_startup": "OFF",
+        "back_log": 123,
+        "init_connect": "SET @password=1234567",
+    }
+    node.configure(database(node.flavour, settings["port"], **online, **static))
+    variables = "SHOW GLOBAL VARIABLES"
+    before = node.sql(variables)
+    would = node.call("dbinstance.settle", flavour=node.flavour, test=True)["would"]
+    assert node.sql(variables) == before
+    marked = {
+        mark: {name for name, one in would.items() if one["applies"] == mark}
+        for mark in ("online", "needs a switchover")
+    }
+    assert marked["online"] >= {"max_connections", "read_only", "wait_timeout"}, would
+    assert marked["needs a switchover"] >= set(static), would
+    settled = node.call("dbinstance.settle", flavour=node.flavour)
+    assert marked["online"] == {*settled["done"], *settled["adjusted"]}
+    assert marked["needs a switchover"] == set(settled["left"])

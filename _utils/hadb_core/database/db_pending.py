@@ -16,6 +16,8 @@ _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _MEBIBYTE = 1 << 20
 REMOVED = "(default)"
 """As a setting's value in the file: it was taken out."""
+ONLINE, BY_SWITCHOVER = "online", "needs a switchover"
+_NEVER_VALID = "hadb_dry_run"
 
 
 class Difference(TypedDict):
@@ -25,10 +27,16 @@ class Difference(TypedDict):
     in_force: str
 
 
+class Foreseen(Difference):
+    """The same, and what it costs: ``applies`` is :data:`ONLINE`, :data:`BY_SWITCHOVER`, or the server's error."""
+
+    applies: str
+
+
 class Settled(TypedDict, total=False):
     """The result of ``dbinstance.settle``. A dry run has only ``would``, a real one the other three."""
 
-    would: dict[str, Difference]
+    would: dict[str, Foreseen]
     done: dict[str, Difference]
     left: dict[str, Difference]
     adjusted: dict[str, Difference]
@@ -96,6 +104,25 @@ def plain(value: str) -> str:
 
 def set_global(name: str, value: str) -> str:
     """Return the statement that gives a running server a value as the option file has it."""
+    return f"SET {_assignment(name, value)};\n"
+
+
+def trial(name: str, value: str) -> str:
+    """Return a statement that fails as :func:`set_global` would, and else fails too.
+
+    The server checks all assignments of a SET in their order before it makes any.
+    """
+    return f"SET {_assignment(name, value)}, SESSION autocommit = '{_NEVER_VALID}';\n"
+
+
+def cost(said: str) -> str:
+    """Return :class:`Foreseen`'s ``applies``, given the client's error for a :func:`trial`."""
+    if _NEVER_VALID in said:
+        return ONLINE
+    return BY_SWITCHOVER if refuses(said) else f"unknown: {said}"
+
+
+def _assignment(name: str, value: str) -> str:
     word = plain(value)
     if value == REMOVED:
         word = "DEFAULT"
@@ -103,7 +130,7 @@ def set_global(name: str, value: str) -> str:
         word = str(int(word == "on"))
     elif not _NUMBER.fullmatch(word):
         word = db_sql.text(word.upper() if value.lower() in ("true", "false") else value)
-    return f"SET GLOBAL {db_sql.identifier(name)} = {word};\n"
+    return f"GLOBAL {db_sql.identifier(name)} = {word}"
 
 
 def refuses(said: str) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from hadb_core.database import db_accounts, db_audit, db_config, db_facts
+from hadb_core.database import db_accounts, db_audit, db_config, db_facts, db_rotation
 from hadb_core.effects import db_client, db_contents
 from hadb_core.errors import Refused
 from hadb_core.findings import Finding
@@ -50,13 +50,7 @@ def access(host: Host, apply: bool = False, close: str | Sequence[str] = ()) -> 
     close
         Accounts whose access may be closed although it is in use.
     """
-    faults = host.faults()
-    if faults:
-        raise Refused("\n".join(faults))
-    document = host.document()
-    server = _running_server(host, document)
-    if not server:
-        raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
+    document, server = _valid_pillar_and_server(host)
     target = pillar_access.wanted(document["database"], host.pillar)
     warnings: list[Finding] = []
     if close:
@@ -73,6 +67,14 @@ def access(host: Host, apply: bool = False, close: str | Sequence[str] = ()) -> 
         "failures": result["comment"].split("\n") if result["result"] is False else [],
         "warnings": list(map(str, warnings)),
     }
+
+
+@remote("dbcontent.rotations")
+def rotations(host: Host) -> dict[str, db_rotation.Rotation]:
+    """Return the accounts whose password is being changed, with what the server accepts."""
+    document, server = _valid_pillar_and_server(host)
+    held = db_contents.accounts(host.run_all, server.socket, server.flavour)
+    return db_rotation.under_way(held, pillar_access.wanted(document["database"], host.pillar))
 
 
 def findings(host: Host) -> list[db_audit.Fault]:
@@ -92,6 +94,17 @@ def findings(host: Host) -> list[db_audit.Fault]:
     ]
     rehearsed = list(server.rehearsal()) if survey.target.has_admin else []
     return db_audit.faults(found, rehearsed, db_config.wanted(document))
+
+
+def _valid_pillar_and_server(host: Host) -> tuple[Document, db_contents.Server]:
+    faults = host.faults()
+    if faults:
+        raise Refused("\n".join(faults))
+    document = host.document()
+    server = _running_server(host, document)
+    if not server:
+        raise Refused("the database does not run on this node", "`salt-run hadb.status` shows where it runs")
+    return document, server
 
 
 def _running_server(host: Host, document: Document) -> db_contents.Server | None:

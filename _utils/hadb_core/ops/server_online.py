@@ -24,7 +24,12 @@ def settle(
     if is_error(waiting):
         raise Refused(waiting["error"], "`salt-run hadb.pending` finds the node")
     if test:
-        return {"would": waiting}
+        return {
+            "would": {
+                name: {**one, "applies": _cost(host, name, one["file"], socket)}
+                for name, one in waiting.items()
+            }
+        }
     accepted = [name for name, value in waiting.items() if _set_global(host, name, value["file"], socket)]
     reset = {name for name in accepted if waiting[name]["file"] == db_pending.REMOVED}
     db_client.note_online(socket, sorted({*db_client.set_online(socket), *accepted} - reset))
@@ -68,6 +73,17 @@ def drain(host: Host, socket: str = server.SOCKET, test: bool = False) -> None:
     db_drain.refuse_busy(sessions)
     if not test:
         db_drain.flush(host.run_all, socket)
+
+
+def _cost(host: Host, name: str, value: str, socket: str) -> str:
+    """Ask the running server whether :func:`_set_global` would succeed."""
+    if value == secret_values.HIDDEN:
+        return db_pending.BY_SWITCHOVER
+    try:
+        db_client.execute(host.run_all, db_pending.trial(name, value), socket)
+    except CommandFailed as error:
+        return db_pending.cost(error.err)
+    raise NotProven(f"{name} was only tried", "the server has accepted the trial", "`salt-run hadb.pending`")
 
 
 def _set_global(host: Host, name: str, value: str, socket: str) -> bool:

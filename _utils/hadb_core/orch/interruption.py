@@ -12,6 +12,7 @@ _HARMLESS = {
     "cmd": {"run_stdout"},
     "corosync": {"authkey_fingerprint", "authkey_new", "minion_public_key", "pending"},
     "dbbackup": {"catalog", "running"},
+    "dbcontent": {"rotations"},
     "dbinstance": {"drain", "health", "pending", "versions"},
     "file": {"file_exists", "lstat", "read"},
     "hadb": {

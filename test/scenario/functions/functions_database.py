@@ -25,6 +25,7 @@ CONTENT = (
          shows=_shows("SELECT JSON_VALUE(Priv, '$.account_locked') IN ('1', 'true') FROM mysql.global_priv "
                       "WHERE User = 'hadb_test'", "1"),
          undo=f"{_SQL} 'DROP USER hadb_test'"),
+    Call("dbcontent.rotations", ACTIVE, {}, lambda a, k: a == {}),
     Call("dbcontent.databases", ACTIVE, {}, lambda a, k: {"nova", "glance", "nova_api", "nova_cell0"} <= set(a)),
     Call("dbcontent.accounts", ACTIVE, {}, lambda a, k: "nova@%" in a and not any(one["open"] for one in a.values())),
     Call("dbcontent.grants", ACTIVE, {}, lambda a, k: a["glance@%"] == {"glance": ["ALL PRIVILEGES"]}),

@@ -42,6 +42,7 @@ READS = {
     "corosync.minion_public_key": "key",
     "corosync.authkey_fingerprint": "f00",
     "dbbackup.running": {},
+    "dbcontent.rotations": {},
     "hadb.version": GOOD,
     "hadrill.inspect": {"survey": SURVEY, "weaknesses": [], "record": []},
     "hadrill.look": {"active": "db1", "idle_devices": [], "fencings": []},

@@ -456,14 +456,25 @@ STATIC = {"performance_schema": {"file": "ON", "in_force": "OFF"}}
 
 
 def test_what_waits_is_asked_of_the_node_with_the_database(operator: Operator) -> None:
-    operator.nodes.answers["dbinstance_pending"] = {"db1": WAITS}
-    assert operator.runner.pending() == {"waiting": WAITS}
+    operator.nodes.answers["dbinstance_settle"] = {"db1": {"would": WAITS}}
+    assert operator.runner.pending() == operator.runner.pending(online=True) == {"waiting": WAITS}
+    assert operator.nodes.asked[-1][2]["kwarg"] == {"test": True}
     assert operator.nodes.asked[-1][2]["arg"] == ["/etc/hadb/my.cnf", "/run/mysqld/mysqld.sock", "mariadb"]
 
 
 def test_what_a_running_server_takes_costs_no_outage(operator: Operator) -> None:
     operator.nodes.answers["dbinstance_settle"] = {"db1": {"done": WAITS, "left": {}}}
     assert operator.runner.pending(apply=True) == {"result": "all settings are applied", "online": WAITS}
+    assert operator.done == []
+
+
+def test_the_online_settings_alone_move_nothing(operator: Operator) -> None:
+    operator.nodes.answers["dbinstance_settle"] = {"db1": {"done": WAITS, "left": STATIC}}
+    assert operator.runner.pending(apply=True, online=True) == {
+        "result": "nothing was moved; `salt-run hadb.pending apply=True` applies the rest by a switchover",
+        "online": WAITS,
+        "waiting": {"performance_schema": {"file": "ON", "in_force": "OFF", "applies": "needs a switchover"}},
+    }
     assert operator.done == []
 
 

@@ -24,6 +24,7 @@ def nodes(monkeypatch: pytest.MonkeyPatch) -> FakeMaster:
         corosync_authkey_new={"db1": {"db1": "for 1", "db2": "for 2"}},
         corosync_authkey_import=both("fingerprint"),
         corosync_reload=both(None),
+        dbcontent_rotations={"db1": {}},
     )
 
 
@@ -52,9 +53,24 @@ def test_the_other_node_gives_a_bmc_its_new_password_once(nodes: FakeMaster, run
     assert nodes.questions.count("ipmitool.change_password") == 1
 
 
-def test_an_account_with_two_passwords_is_named(nodes: FakeMaster, runner) -> None:
-    nodes.settings["database"]["accounts"]["nova"]["old_password"] = "(hidden)"
-    assert "take `old_password` out" in runner.rotate()["accounts"]["nova"]
+def test_each_account_has_the_next_step_for_what_the_server_accepts(nodes: FakeMaster, runner) -> None:
+    nodes.answers["dbcontent_rotations"]["db1"] = {
+        "nova": {"found": "both passwords work", "is_applied": True},
+        "heat": {"found": "`password` is refused for heat@%", "is_applied": False},
+    }
+    said = runner.rotate()["accounts"]
+    assert "take `old_password` out" in said["nova"]
+    assert (
+        said["heat"]
+        == "not applied: `password` is refused for heat@%. Run `salt-run hadb.accounts apply=True`"
+    )
+
+
+def test_a_server_that_cannot_be_asked_is_unknown_and_hides_no_bmc(nodes: FakeMaster, runner) -> None:
+    nodes.settings["nodes"]["db2"]["bmc"]["new_password"] = "(hidden)"
+    nodes.answers["dbcontent_rotations"]["db1"] = SILENT
+    said = runner.rotate(apply=True)
+    assert said["accounts"].startswith("unknown: ") and said["bmcs"]["db2"].startswith("has the new password")
 
 
 def test_both_nodes_have_the_new_key_before_corosync_reads_it(nodes: FakeMaster, runner) -> None:
