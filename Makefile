@@ -42,7 +42,7 @@ check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 	@$(STEPS) $(CHECK)
 
 test: machine ## what CI runs: check, then a real pair is built, broken and restored; about twenty minutes
-	@$(STEPS) $(CHECK) host images smoke
+	@$(STEPS) $(CHECK) host alerts images smoke
 
 test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; an hour
 	@HADB_COVERAGE=1 $(STEPS) $(CHECK) unit-old host orchestration-new orchestration-old untimed timed coverage images scenario
@@ -123,6 +123,10 @@ endif
 
 tool: ## real crm, cibadmin, corosync, mariadb and ipmi_sim in chroots, no daemons of the host
 	@$(STEPS) untimed timed
+
+# The one tool test of `make test`: it needs no chroot, only promtool from the package prometheus.
+alerts: venv
+	$(VENV)/bin/pytest $(REPORT) test/tool/test_alerts.py
 
 TOOL_TIER ?= and not faults
 

@@ -1,21 +1,66 @@
 # Alert rules for Prometheus; docs/howto/monitoring.md says where their metrics come from.
+# Where a target has a label `cluster` of its own, Prometheus renames hadb's to `exported_cluster`.
 groups:
   - name: hadb
     rules:
-      - alert: DatabaseDown
-        expr: sum by (instance) (ha_cluster_pacemaker_resources{resource="db-server",status="active"}) == 0
+      # When each node last reported. A dead node has no metrics, and `up` does not say whose node it was.
+      # The rule reads its own result, so that no alert ends only because the fault is old: a node is kept for a week,
+      # and beyond that while one of its exporters is down or its Pacemaker runs.
+      # `hadb_host` is `instance` without the port, which the exporters of a node share. `topk` drops earlier labels.
+      - record: hadb:last_seen:timestamp_seconds
+        expr: >-
+          topk by (job, instance) (1,
+            label_replace(timestamp(hadb_serving), "hadb_host", "$1", "instance", "(.+?)(:[0-9]+)?")
+            or last_over_time(hadb:last_seen:timestamp_seconds[1d]) > time() - 7 * 86400
+            or last_over_time(hadb:last_seen:timestamp_seconds[1d]) and on (hadb_host)
+              label_replace(up == 0 or ha_cluster_pacemaker_nodes{status="online"}, "hadb_host", "$1", "instance", "(.+?)(:[0-9]+)?")
+          )
+
+      - alert: DatabaseClusterSilent
+        expr: >-
+          group by (job, cluster, exported_cluster) (hadb:last_seen:timestamp_seconds)
+          unless group by (job, cluster, exported_cluster) (hadb_serving)
         for: 2m
         labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ or $labels.exported_cluster $labels.cluster }} reports: both may be dead"
+          remedy: salt-run hadb.status
+
+      - alert: DatabaseExporterSilent
+        # The second half is for a target that service discovery has dropped.
+        expr: >-
+          group without (hadb_host) (
+            label_replace(up == 0, "hadb_host", "$1", "instance", "(.+?)(:[0-9]+)?")
+              and on (hadb_host) hadb:last_seen:timestamp_seconds
+            or hadb:last_seen:timestamp_seconds unless on (job, instance) up
+          )
+        for: 5m
+        labels:
+          severity: warning
+          # For metrics that are not hadb's. No join: that would drop the alert of a node whose cluster is unknown.
+          cluster: &cluster_of_host >-
+            {{- if $labels.cluster }}{{ $labels.cluster }}{{ else }}
+            {{- $host := reReplaceAll ":[0-9]+$" "" $labels.instance }}
+            {{- with printf "hadb:last_seen:timestamp_seconds{hadb_host=%q}" $host | query }}
+            {{- . | first | label "cluster" }}{{ else }}unknown{{ end }}{{ end }}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer: the faults that it would report raise no alert"
+          remedy: systemctl status 'prometheus-*-exporter'
+
+      - alert: DatabaseDown
+        expr: sum by (instance, cluster) (ha_cluster_pacemaker_resources{resource="db-server",status="active"}) == 0
+        for: 2m
+        labels: {severity: critical, cluster: *cluster_of_host}
         annotations:
           summary: The database runs on neither node, says {{ $labels.instance }}
           remedy: salt-run hadb.status
 
       - alert: DatabaseNotServing
-        expr: max by (job) (hadb_serving) == 0
+        expr: max by (job, cluster, exported_cluster) (hadb_serving) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No node serves the database's clients
+          summary: No node of {{ or $labels.exported_cluster $labels.cluster }} serves the database's clients
           remedy: salt-run hadb.status
 
       - alert: DatabaseServiceFault
@@ -28,7 +73,9 @@ groups:
 
       - alert: DatabaseMonitorStopped
         # A monitor that stops takes its metrics along.
-        expr: (max_over_time(hadb_service_ok[7d]) unless hadb_service_ok) and on (instance) up == 1
+        expr: >-
+          group without (hadb_host) (hadb:last_seen:timestamp_seconds unless on (job, instance) hadb_serving)
+          and on (job, instance) up == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -53,7 +100,7 @@ groups:
       - alert: DatabaseMayNotMove
         expr: ha_cluster_pacemaker_location_constraints{constraint=~"cli-ban-.+"}
         for: 1h
-        labels: {severity: warning}
+        labels: {severity: warning, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.resource }} is banned from {{ $labels.node }}"
           remedy: crm resource clear db
@@ -61,7 +108,7 @@ groups:
       - alert: DatabaseNodeAway
         expr: ha_cluster_pacemaker_nodes{status="online"} == 0
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.node }} is not in the cluster"
           remedy: salt-run hadb.status
@@ -69,7 +116,7 @@ groups:
       - alert: DatabaseNodeInStandby
         expr: ha_cluster_pacemaker_nodes{status="standby"} == 1
         for: 12h
-        labels: {severity: warning}
+        labels: {severity: warning, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.node }} is in standby since half a day: nothing can move there"
           remedy: salt-run hadb.maintain {{ $labels.node }} done=True
@@ -77,10 +124,10 @@ groups:
       - alert: DatabaseFencingFails
         # A node in standby cannot fence either, which somebody wanted.
         expr: >-
-          sum by (instance, resource) (ha_cluster_pacemaker_resources{resource=~"fence-.+",status="active"}) == 0
+          sum by (instance, cluster, resource) (ha_cluster_pacemaker_resources{resource=~"fence-.+",status="active"}) == 0
           unless on (instance) ha_cluster_pacemaker_nodes{status="standby"} == 1
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.resource }} does not stand ready: after a failure nothing takes over"
           remedy: salt-run hadb.status
@@ -88,7 +135,7 @@ groups:
       - alert: DatabaseActionFailed
         expr: ha_cluster_pacemaker_fail_count > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.resource }} has failed on {{ $labels.node }}"
           remedy: salt-run hadb.why
@@ -96,7 +143,7 @@ groups:
       - alert: DatabaseHeartbeatLost
         expr: ha_cluster_corosync_ring_errors > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.instance }} has lost a heartbeat link"
           remedy: corosync-cfgtool -s
@@ -112,16 +159,16 @@ groups:
       - alert: DatabaseVolumeFull
         expr: node_filesystem_avail_bytes / node_filesystem_size_bytes < 0.1 and on (instance) hadb_database_here == 1
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, cluster: *cluster_of_host}
         annotations:
           summary: "{{ $labels.mountpoint }} of {{ $labels.instance }} is nearly full"
           remedy: docs/howto/grow.md
 
       - alert: DatabaseBackupLate
-        expr: time() - max by (job) (hadb_backup_timestamp_seconds) > 36 * 3600
+        expr: time() - max by (job, cluster, exported_cluster) (hadb_backup_timestamp_seconds) > 36 * 3600
         labels: {severity: warning}
         annotations:
-          summary: The last backup that a server could start from is older than 36 hours
+          summary: The last backup of {{ or $labels.exported_cluster $labels.cluster }} that a server could start from is older than 36 hours
           remedy: salt-run hadb.backup
 
       - alert: DatabaseBackupFault
@@ -133,8 +180,8 @@ groups:
           remedy: salt-run hadb.status
 
       - alert: DatabaseArchiveLag
-        expr: time() - max by (job) (hadb_archive_timestamp_seconds) > 600
+        expr: time() - max by (job, cluster, exported_cluster) (hadb_archive_timestamp_seconds) > 600
         labels: {severity: warning}
         annotations:
-          summary: No binlog has been archived for ten minutes
+          summary: No binlog of {{ or $labels.exported_cluster $labels.cluster }} has been archived for ten minutes
           remedy: salt-run hadb.status

@@ -24,6 +24,7 @@ tests:
       - {series: 'hadb_archive_timestamp_seconds{job="node"}', values: '0+3600x40'}
       - {series: 'hadb_backup_ok', values: '1x40'}
       - {series: 'up{instance="db1"}', values: '1x40'}
+      - {series: 'up{instance="db2"}', values: '1x40'}
       - {series: 'hadb_certificate_end_timestamp_seconds{instance="db1"}', values: '31536000x40'}
       - {series: 'ha_cluster_pacemaker_resources{instance="db3",resource="fence-db4",node="",role="stopped",status="active"}', values: '1x30 0x9'}
       - {series: 'ha_cluster_pacemaker_nodes{instance="db3",node="db3",status="standby"}', values: '0x30 1x9'}
@@ -50,7 +51,8 @@ tests:
       - {series: 'hadb_backup_timestamp_seconds{job="node"}', values: '0x600'}
       - {series: 'hadb_archive_timestamp_seconds{job="node"}', values: '0x600'}
       - {series: 'hadb_backup_ok', values: '0x600'}
-      - {series: 'hadb_service_ok{instance="db2"}', values: '1x100'}
+      - {series: 'hadb_serving{instance="db2"}', values: '0x100'}
+      - {series: 'up{instance="db1"}', values: '1x600'}
       - {series: 'up{instance="db2"}', values: '1x600'}
       - {series: 'hadb_certificate_end_timestamp_seconds{instance="db1"}', values: '864000x600'}
     promql_expr_test:
@@ -74,3 +76,171 @@ tests:
           - {labels: '{alertname="DatabaseNodeInStandby"}', value: 1}
           - {labels: '{alertname="DatabasePathLost"}', value: 1}
           - {labels: '{alertname="DatabaseVolumeFull"}', value: 1}
+
+  - name: one of two clusters loses both nodes
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="a"}', values: '1x30'}
+      - {series: 'up{job="db",instance="a1:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="a2:9100",cluster="a"}', values: '0x30'}
+      - {series: 'up{job="db",instance="a2:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="b"}', values: '1x3 stale'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x3 0x26'}
+      - {series: 'up{job="db",instance="b1:9664"}', values: '1x3 0x26'}
+      - {series: 'hadb_serving{job="db",instance="b2:9100",cluster="b"}', values: '0x3 stale'}
+      - {series: 'up{job="db",instance="b2:9100"}', values: '1x3 0x26'}
+      - {series: 'up{job="db",instance="b2:9664"}', values: '1x3 0x26'}
+      - {series: 'up{job="db",instance="web:9100"}', values: '0x30'}
+    promql_expr_test:
+      - expr: &firing group without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="b"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b1:9100"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b1:9664"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b2:9100"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b2:9664"}', value: 1}
+
+  - name: one of two clusters does not serve
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="a"}', values: '1x30'}
+      - {series: 'up{job="db",instance="a1:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="a2:9100",cluster="a"}', values: '0x30'}
+      - {series: 'up{job="db",instance="a2:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="b"}', values: '0x30'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b2:9100",cluster="b"}', values: '0x30'}
+      - {series: 'up{job="db",instance="b2:9100"}', values: '1x30'}
+      - {series: 'ha_cluster_pacemaker_resources{job="db",instance="b1:9664",resource="db-server",status="active"}', values: '0x30'}
+      - {series: 'ha_cluster_pacemaker_resources{job="db",instance="c1:9664",resource="db-server",status="active"}', values: '0x30'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DatabaseNotServing",severity="critical",job="db",cluster="b"}', value: 1}
+          - {labels: '{alertname="DatabaseDown",severity="critical",cluster="b",instance="b1:9664"}', value: 1}
+          - {labels: '{alertname="DatabaseDown",severity="critical",cluster="unknown",instance="c1:9664"}', value: 1}
+
+  - name: one of two clusters has late backups
+    interval: 5m
+    input_series:
+      - {series: 'hadb_backup_timestamp_seconds{job="db",instance="a1:9100",cluster="a"}', values: '0+300x450'}
+      - {series: 'hadb_backup_timestamp_seconds{job="db",instance="b1:9100",cluster="b"}', values: '0x450'}
+      - {series: 'hadb_archive_timestamp_seconds{job="db",instance="a1:9100",cluster="a"}', values: '0+300x450'}
+      - {series: 'hadb_archive_timestamp_seconds{job="db",instance="b1:9100",cluster="b"}', values: '0x450'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 37h
+        exp_samples:
+          - {labels: '{alertname="DatabaseBackupLate",severity="warning",job="db",cluster="b"}', value: 1}
+          - {labels: '{alertname="DatabaseArchiveLag",severity="warning",job="db",cluster="b"}', value: 1}
+
+  - name: one exporter is silent, on either port
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="a"}', values: '1x30'}
+      - {series: 'up{job="db",instance="a1:9100"}', values: '1x30'}
+      - {series: 'up{job="db",instance="a1:9664"}', values: '1x3 0x26'}
+      - {series: 'hadb_serving{job="db",instance="a2:9100",cluster="a"}', values: '0x30'}
+      - {series: 'up{job="db",instance="a2:9100"}', values: '1x30'}
+      - {series: 'up{job="db",instance="a2:9664"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="b"}', values: '1x30'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x30'}
+      - {series: 'up{job="db",instance="b1:9664"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b2:9100",cluster="b"}', values: '0x3 stale'}
+      - {series: 'up{job="db",instance="b2:9100"}', values: '1x3 0x26'}
+      - {series: 'up{job="db",instance="b2:9664"}', values: '1x30'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="a",instance="a1:9664"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b2:9100"}', value: 1}
+
+  - name: dead targets and a stopped monitor alert for longer than a week, until the targets are removed
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="a"}', values: '1x2400'}
+      - {series: 'up{job="db",instance="a1:9100"}', values: '1x2400'}
+      - {series: 'hadb_serving{job="db",instance="a2:9100",cluster="a"}', values: '0x3 stale'}
+      - {series: 'up{job="db",instance="a2:9100"}', values: '1x2400'}
+      - {series: 'ha_cluster_pacemaker_nodes{job="db",instance="a2:9664",node="a2",status="online"}', values: '1x2400'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="b"}', values: '1x3 stale'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x3 0x2350 stale'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8d2h
+        exp_samples:
+          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="b"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b1:9100"}', value: 1}
+          - {labels: '{alertname="DatabaseMonitorStopped",severity="warning",job="db",cluster="a",instance="a2:9100"}', value: 1}
+      - expr: *firing
+        eval_time: 8d6h
+        exp_samples:
+          - {labels: '{alertname="DatabaseMonitorStopped",severity="warning",job="db",cluster="a",instance="a2:9100"}', value: 1}
+
+  - name: a cluster whose targets vanish with it alerts for a week
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="b"}', values: '1x3 stale'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x3 stale'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 7d
+        exp_samples:
+          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="b"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="b",instance="b1:9100"}', value: 1}
+      - expr: *firing
+        eval_time: 7d1h
+        exp_samples: []
+
+  - name: an upgrade adds the label, and nothing is missed
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100"}', values: '1x3 stale'}
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="a"}', values: '_x4 1x26'}
+      - {series: 'up{job="db",instance="a1:9100"}', values: '1x30'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples: []
+
+  - name: the targets have a label cluster of their own
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="prod",exported_cluster="a"}', values: '1x30'}
+      - {series: 'up{job="db",instance="a1:9100",cluster="prod"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="prod",exported_cluster="b"}', values: '0x30'}
+      - {series: 'up{job="db",instance="b1:9100",cluster="prod"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="c1:9100",cluster="prod",exported_cluster="c"}', values: '1x3 stale'}
+      - {series: 'up{job="db",instance="c1:9100",cluster="prod"}', values: '1x3 0x26'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DatabaseNotServing",severity="critical",job="db",cluster="prod",exported_cluster="b"}', value: 1}
+          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="prod",exported_cluster="c"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="prod",instance="c1:9100"}', value: 1}
+    alert_rule_test:
+      - alertname: DatabaseClusterSilent
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, cluster: prod, exported_cluster: c}
+            exp_annotations: {summary: "No node of c reports: both may be dead", remedy: salt-run hadb.status}
+
+  - name: two clusters of one name are told apart by their jobs
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="other",instance="a1:9100",cluster="b"}', values: '1x30'}
+      - {series: 'up{job="other",instance="a1:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="b"}', values: '0x30'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x30'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DatabaseNotServing",severity="critical",job="db",cluster="b"}', value: 1}

@@ -128,7 +128,8 @@ def gauges(known: health.Health | None, now: float) -> daemon.Gauges:
 
 def main() -> None:
     """Report once a second. The argument is ``hadb:backup:at``, a key that 1.2 would refuse in the settings."""
-    site, reporter, before = settings.read(), daemon.Reporter("hadb-backup.prom"), ""
+    site = settings.read()
+    reporter, before = daemon.Reporter("hadb-backup.prom", site.cluster), ""
     watch, care = Watch(site), caretaker.Caretaker(site, at="".join(sys.argv[1:2]))
     for second, _ in enumerate(daemon.seconds(watch.run, care.run)):
         if second % _REPUBLISH == 0:

@@ -42,7 +42,7 @@ class Node:
     """The settings of ``pillar/services.py``, and the means to look at the node.
 
     database, backup
-        The server's flavour, account, port and paths; the settings of backups, if any.
+        The server's flavour, account, port and paths, and the name of its ``cluster``; the settings of backups, if any.
     vips
         By name: address, and this node's NIC for it.
     ours

@@ -39,8 +39,8 @@ def seconds(*workers: Callable[[], object]) -> Iterator[None]:
 class Reporter:
     """Reports to the cluster and to node-exporter. Neither a stopped cluster nor a full /var may end a service."""
 
-    def __init__(self, metrics: str) -> None:
-        self._metrics = METRICS / metrics
+    def __init__(self, metrics: str, cluster: str) -> None:
+        self._metrics, self._cluster = METRICS / metrics, cluster
         self._published: dict[str, str] = {}
         self._next_try = self._next_metrics = 0.0
         self._is_writing = False
@@ -79,19 +79,27 @@ class Reporter:
             with contextlib.suppress(OSError):
                 if not (gauges := measure()):
                     self._metrics.unlink(missing_ok=True)
-                elif METRICS.is_dir() and files.read(self._metrics) != exposition(gauges):
-                    files.replace(self._metrics, exposition(gauges))
+                elif METRICS.is_dir():
+                    text = exposition(gauges, self._cluster)
+                    if files.read(self._metrics) != text:
+                        files.replace(self._metrics, text)
         finally:
             self._is_writing = False
 
 
-def exposition(gauges: Gauges) -> str:
-    """Return metrics as node-exporter reads them."""
+def exposition(gauges: Gauges, cluster: str) -> str:
+    """Return metrics as node-exporter reads them, each with the label ``cluster``. An empty label counts as none."""
+    escaped = cluster.replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n")
     lines: list[str] = []
     for name, (value, text) in gauges.items():
-        family = f"hadb_{name.partition('{')[0]}"
+        short, _, own = name.removesuffix("}").partition("{")
+        family, labels = f"hadb_{short}", ",".join(filter(None, [f'cluster="{escaped}"', own]))
         if value is not None:
-            lines += [f"# HELP {family} {text}", f"# TYPE {family} gauge", f"hadb_{name} {value:.0f}"]
+            lines += [
+                f"# HELP {family} {text}",
+                f"# TYPE {family} gauge",
+                f"{family}{{{labels}}} {value:.0f}",
+            ]
     # The series of one metric share its first two lines.
     return "".join(f"{line}\n" for line in dict.fromkeys(lines))
 

@@ -41,6 +41,8 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
         "failover_after": storage.get("failover_after", 0),
         "database": {key: database[key] for key in _OF_DATABASE}
         | {"node_addresses": {name: one["address"] for name, one in document["nodes"].items()}}
+        # Not at the top: after a downgrade, 1.3.0 would fail on a key there that it does not know.
+        | {"cluster": document["cluster_name"]}
         | ({"tls": True} if "tls" in database else {}),
         "backup": _of_backups(document),
         "vips": {name: [vip["address"], nics[vip["interface"]]] for name, vip in vips.items()},

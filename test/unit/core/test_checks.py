@@ -130,7 +130,7 @@ def test_a_healthy_node_reports_nothing(monkeypatch, tmp_path, is_active):
     assert (
         codes(results["verify"]["findings"]) == ["one-fencing-level"] and "retcode" not in results["verify"]
     )
-    assert "hadb_finding" not in host.metrics() and "hadb_service_ok 1" in host.metrics()
+    assert "hadb_finding" not in host.metrics() and 'hadb_service_ok{cluster="nova-db"} 1' in host.metrics()
     assert is_active or gives_up_luns(host)
 
 
@@ -163,7 +163,7 @@ def test_each_command_reports_a_fault_as_its_row_says(monkeypatch, tmp_path, har
         assert reports("verify") and reports("check")
         assert harm.words in "".join(said for said in results["verify"].values() if isinstance(said, str))
         assert ("retcode" in results["verify"]) == (severity != "warning" and harm.code not in PASSING)
-    series = f'hadb_finding{{code="{harm.code}",severity="{severity}"}} 1\n'
+    series = f'hadb_finding{{cluster="nova-db",code="{harm.code}",severity="{severity}"}} 1\n'
     assert (series in host.metrics()) == (row.every not in (By.STATUS, By.VERIFY))
     if role == PASSIVE:
         assert (host.health != notices.GOOD) == (harm.code in DEGRADING)
