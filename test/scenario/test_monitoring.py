@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -14,7 +15,7 @@ import pytest
 import yaml
 
 import debs
-from hadblab import ssh
+from scenario import debian
 from scenario.formula.pillars import saying
 from scenario.lab import ORCHESTRATION_SECONDS, Lab
 from scenario.session import Session
@@ -32,7 +33,7 @@ _EXPORTERS = {
 _SERVER = "127.0.0.1:9090"
 # Of all that an alert waits for, this is left.
 _FOR = "10s"
-_SCRAPED, _TOLD = 90, 180
+_SCRAPED, _TOLD, _INSTALLED = 90, 180, 600
 
 
 def test_a_failing_fencing_device_is_told_until_it_is_repaired(
@@ -48,8 +49,7 @@ def test_a_failing_fencing_device_is_told_until_it_is_repaired(
     exporter["password"] = exporter["password"].replace("change-me-", "lab-only-")
     with saying(converged, {"hadb:database:accounts:exporter": exporter}):
         converged.verb("salt-run", "hadb.deploy", timeout=ORCHESTRATION_SECONDS)
-        for node in converged.nodes:
-            _export(converged, node, exporter["password"])
+        _export(converged, exporter["password"])
         with _prometheus(converged, tmp_path):
             asked = len(converged.nodes) * len(_EXPORTERS)
             until(
@@ -66,16 +66,17 @@ def test_a_failing_fencing_device_is_told_until_it_is_repaired(
             until(lambda: _firing(converged) == set(), _TOLD, "an alert goes on after the repair", poll=3)
 
 
-def _export(lab: Lab, node: str, password: str) -> None:
-    """Install the exporters; the database's gets the account that the pillar describes."""
-    login = f"DATA_SOURCE_NAME='exporter:{password}@unix(/run/mysqld/mysqld.sock)/'\n"
-    ssh.send(
-        lab.run, node, login.encode(), "install", "-m", "0600", "/dev/stdin",
-        "/etc/default/prometheus-mysqld-exporter",
-    )  # fmt: skip
-    for name in _EXPORTERS:
-        ssh.send(lab.run, node, debs.fetched(name).read_bytes(), "install", "/dev/stdin", f"/tmp/{name}.deb")
-    lab.ask(node, f"dpkg --force-confold --install {' '.join(f'/tmp/{name}.deb' for name in _EXPORTERS)}")
+def _export(lab: Lab, password: str) -> None:
+    """Run the page's commands for the exporters, with the packages of the nodes' own release."""
+    blocks = re.findall(r"```sh\n(.*?)```", (_HOWTO / "monitoring.md").read_text(encoding="utf-8"), re.DOTALL)
+    script = "".join(one for one in blocks if "prometheus-mysqld-exporter" in one)
+    suite = lab.ask(lab.nodes[0], ". /etc/os-release; echo $VERSION_CODENAME").stdout.strip()
+    debian.offer(lab, suite, "install", *_EXPORTERS)
+    consent = 'export DEBIAN_FRONTEND=noninteractive; apt-get() { command apt-get --yes "$@"; }'
+    pasted = script.replace("change-me-exporter", password)
+    for node in lab.nodes:
+        lab.ask(node, debian.using(suite), timeout=_INSTALLED)
+        lab.ask(node, f"bash -ec {shlex.quote(f'{consent}; {pasted}')}", timeout=_INSTALLED)
 
 
 @contextmanager
