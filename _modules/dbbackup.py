@@ -45,6 +45,7 @@ def make(
     Returns ``{"name": "2026-12-20T023000Z", "bytes": ..., "seconds": ..., "removed": [...], "damaged": [...]}``,
     or ``{"skipped": why}`` where the database does not run on this node. Clients work on meanwhile.
     ``damaged`` has a line ``db.table: why`` for each table that the backup does not have whole.
+    ``rehearsal`` says what came of replaying the archived binlogs on a copy of the backup before.
 
     CLI Example:
 

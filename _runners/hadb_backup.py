@@ -42,7 +42,8 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
         Only list the backups.
 
     Clients keep working during the backup. It is listed only after a server has started from it and checked
-    its tables. If one is damaged, the backup is kept and the exit code is 1.
+    its tables. If one is damaged, the backup is kept and the exit code is 1. Then the archived binlogs are replayed
+    on a copy of the backup before, as a rehearsal. The status reports its failure, and the exit code does not.
     The cluster also makes one every night, at ``hadb:backup:at``.
 
     CLI Example:
@@ -69,6 +70,8 @@ def backup(cluster: str | None = None, test: bool = False) -> dict[str, Any]:
                 "result": f"Backup {made['name']} has damaged tables, and expires no other",
                 "damaged": made["damaged"],
             }
+        if made.get("rehearsal"):
+            done["rehearsal"] = made["rehearsal"]
     own, other = _catalogs(pair, pair.with_volume or pair.members[0])
     skipped = {**other["skipped"], **own["skipped"]}
     found = {

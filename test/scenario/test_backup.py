@@ -420,9 +420,9 @@ def test_a_replica_follows_a_failover_and_stops_at_a_restore(site: Lab, tmp_path
 def test_backup_archive_and_status_need_no_salt(site: Lab) -> None:
     home = home_of(site)
     with without_salt(site):
-        before = set(site.ask(home, "ls /backup").stdout.split())
+        before = set(site.ask(home, "ls -I 'rehearsal-*' /backup").stdout.split())
         site.ask(home, "systemctl restart hadb-log && systemctl start hadb-backup", timeout=_SECONDS)
-        (made,) = set(site.ask(home, "ls /backup").stdout.split()) - before
+        (made,) = set(site.ask(home, "ls -I 'rehearsal-*' /backup").stdout.split()) - before
         site.ask(home, f"test -s /backup/{made}/ibdata1")
         in_glance(site, "INSERT INTO images VALUES (200)")
         archived = "grep -qs 'VALUES (200)' /backup/log-*/* && hadb-status"

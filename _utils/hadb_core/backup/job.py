@@ -1,4 +1,4 @@
-"""One backup, from its turn to retention. ``hadb-backup.service`` runs this file, without Salt."""
+"""One backup, from its turn to the rehearsal. ``hadb-backup.service`` runs this file, without Salt."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TypedDict
 
-from hadb_core.backup.restore import side_copy, staging
+from hadb_core.backup.restore import rehearsal, side_copy, staging
 from hadb_core.backup.save import expiring, making
 from hadb_core.backup.store import attempts, instance, manifest, progress, settings
 from hadb_core.effects import db_client, turn
@@ -18,13 +18,18 @@ _VERSION = "SELECT JSON_OBJECT('version', VERSION());\n"
 
 
 class Made(TypedDict, total=False):
-    """A new backup, the names of those that were ``removed``, and a line for each of its ``damaged`` tables."""
+    """A new backup, the names of those that were ``removed``, and a line for each of its ``damaged`` tables.
+
+    rehearsal
+        What came of replaying the archive up to it; ``""`` where binlogs are not archived.
+    """
 
     name: str
     bytes: int
     seconds: float
     removed: list[str]
     damaged: list[str]
+    rehearsal: str
 
 
 def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> Made:
@@ -37,12 +42,16 @@ def back_up(run_all: RunAll, site: settings.Settings, tell: progress.Tell) -> Ma
         removed = expiring.make_room(site, volume, tell)
         made = making.make(run_all, site, volume, site.config, server, tell)
         removed += expiring.expire(site, volume, max(1, site.keep))
+    # The backup is on record by now, so nothing that happens to the rehearsal makes it a failed one.
+    is_archived = site.log and volume.basename
+    rehearsed = rehearsal.rehearse(run_all, site, volume, made["name"], tell) if is_archived else ""
     return {
         "name": made["name"],
         "bytes": made["bytes"],
         "seconds": made["seconds"],
         "removed": removed,
         "damaged": manifest.damage(made),
+        "rehearsal": rehearsed,
     }
 
 
@@ -67,6 +76,8 @@ def main() -> None:
         print(f"damaged: {line}")
     for name in made["removed"]:
         print(f"{name} has expired and is removed")
+    if made["rehearsal"]:
+        print(f"rehearsal: {made['rehearsal']}")
 
 
 if __name__ == "__main__":

@@ -22,6 +22,7 @@ from hadb_core.backup.store import (
     instance,
     manifest,
     omissions,
+    rehearsals,
     room,
     settings,
     share,
@@ -34,7 +35,7 @@ from hadb_core.process import directly
 
 _TICK = 1  # s
 _REPUBLISH = 10  # s; Pacemaker forgets attributes when it restarts
-_GLANCE = 10  # s between two looks at a hole, the list of backups, free space, and the copy off the site
+_GLANCE = 10  # s between two looks at a hole, the list of backups, free space, the rehearsal and the copy off the site
 _SURVEY = 300  # s between two looks at the whole backup directory
 
 
@@ -97,6 +98,9 @@ class Watch:
                 # What a backup under way has taken, retention gives back.
                 draft = room.length(making.draft_in(catalog.directory, volume.filesystem))
                 known.spare, known.needed = room.Disk(catalog.directory).spare() + draft, needed
+                place = catalog.directory, volume.filesystem
+                known.rehearsal_file = rehearsals.path(*place)
+                known.rehearsal = rehearsals.last(*place) if is_archived else rehearsals.Rehearsal()
             if site.offsite_every and is_glance:
                 known.offsite = offsite.last(catalog.directory, volume.filesystem)
             time.sleep(_TICK)
@@ -122,7 +126,7 @@ def gauges(known: health.Health | None, now: float) -> daemon.Gauges:
         return {}
     return {
         **health.gauges(known, now),
-        **listing.gauges(filter(None, [health.verdict(known, "", now)]), True),
+        **listing.gauges(health.faults(known, "", now), True),
     }
 
 
@@ -135,7 +139,7 @@ def main() -> None:
         if second % _REPUBLISH == 0:
             reporter.forget()
         known, now = watch.health and dataclasses.replace(watch.health), time.time()
-        said = notices.written(health.verdict(known, site.directory, now) if known else None)
+        said = notices.written(*(health.faults(known, site.directory, now) if known else ()))
         if said != before:
             print(before := said, flush=True)
         copied = {notices.OFFSITE: f"{known.offsite.copied:.0f}" if known and known.offsite else ""}

@@ -171,6 +171,7 @@ CHECKS = (
     Check("archive-hole", WARNING, ACTIVE, By.ARCHIVER),
     Check("binlog-filtered", WARNING, ACTIVE, By.ARCHIVER),
     Check("backup-damaged", WARNING, ACTIVE, By.ARCHIVER),
+    Check("replay-failed", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-lost", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-failed", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-late", WARNING, ACTIVE, By.ARCHIVER),

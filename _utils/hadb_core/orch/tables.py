@@ -81,6 +81,7 @@ def backups(found: Mapping[str, Any], rows: Mapping[str, Row]) -> str:
     table = _columns(("BACKUP", "SIZE", "SERVER", "ORIGIN"), ((name, *rows[name]) for name in sorted(rows)))
     return _parts(
         found.get("result", ""),
+        _listed("Rehearsal", filter(None, [found.get("rehearsal")])),
         table or "No backups",
         _listed("Point-in-time recovery", found["restorable"]),
         _listed("Kept for an undo", found.get("kept", ())),

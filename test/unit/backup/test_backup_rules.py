@@ -11,7 +11,7 @@ from documents import ROOT
 from hadb_core import notices
 from hadb_core.backup import offsite
 from hadb_core.backup.remote import restic
-from hadb_core.backup.store import commits, health, records, retention, share, timelines
+from hadb_core.backup.store import commits, health, records, rehearsals, retention, share, timelines
 from hadb_core.backup.store.binlog import Commit, Position
 from hadb_core.backup.store.timelines import Backup
 from hadb_core.database import db_binlog
@@ -104,6 +104,20 @@ def test_status_and_metrics_tell_the_same(seen, code):
     if fault:
         (read,) = notices.read(notices.value(f'value="{notices.written(fault)}"'))
         assert (read.code, read.remedy) == (fault.code, fault.remedy)
+
+
+def test_a_failed_rehearsal_is_told_beside_another_fault_and_keeps_the_last_proof(tmp_path):
+    file = rehearsals.path(tmp_path, "a")
+    assert health.gauges(health.Health(1e6), 1e6)["replay_timestamp_seconds"][0] is None
+    rehearsals.record(tmp_path, "a", rehearsals.Rehearsal(9e5, "older", "binlog 3 is missing"))
+    known = health.Health(1e6, made=1e6, rehearsal=rehearsals.last(tmp_path, "a"), rehearsal_file=file)
+    metrics = health.gauges(known, 1e6)
+    values = [metrics[name][0] for name in ("backup_ok", "backup_failed", "replay_timestamp_seconds")]
+    assert values == [False, False, 9e5]
+    known.failure = "disk full"
+    other, found = notices.read(notices.written(*health.faults(known, "/backup", 1e6)))
+    assert (other.code, found.code) == ("backup-failed", "replay-failed")
+    assert found.found.endswith("older failed: binlog 3 is missing") and f"`rm {file}`" in found.remedy
 
 
 def test_a_record_with_any_byte_changed_is_not_believed(tmp_path):

@@ -161,7 +161,7 @@ def of_archiver(code, words, **measured):
     def report(host):
         now = time.time()
         known = dataclasses.replace(health.Health(now, made=now, offsite_every=900), **measured)
-        host.attributes[notices.BACKUP, host.name] = notices.written(health.verdict(known, "/backup", now))
+        host.attributes[notices.BACKUP, host.name] = notices.written(*health.faults(known, "/backup", now))
         daemon.Reporter("hadb-backup.prom", "nova-db").export(lambda: service.gauges(known, now))
 
     return Harm(code, words, with_backups, report)
@@ -522,6 +522,7 @@ HARMS = (
     of_archiver("archive-hole", "does not reach the present", hole="a binlog is missing"),
     of_archiver("binlog-filtered", "binlog_do_db", omissions=("binlog_do_db",)),
     of_archiver("backup-damaged", "shop.sold", damaged=("shop.sold: Corrupt",)),
+    of_archiver("replay-failed", "wrong checksum", rehearsal=health.Rehearsal(failure="it has a wrong checksum")),
     of_archiver("share-filling", "has room for only one more backup", spare=199, needed=100),
     of_archiver("offsite-lost", "has no repository", offsite=health.Offsite(FRESH, lost="it has no repository")),
     of_archiver("offsite-failed", "no route", offsite=health.Offsite(0, "no route")),

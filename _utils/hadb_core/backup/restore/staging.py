@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
@@ -117,11 +118,12 @@ def replayed(
     config: str,
     tell: progress.Tell,
     options: Sequence[str] = (),
+    within: float = math.inf,
 ) -> Iterator[Replay]:
-    """Do what :func:`opened` does, and bring the copy to the end of a route."""
+    """Do what :func:`opened` does, and bring the copy to the end of a route ``within`` so many seconds."""
     with opened(run_all, backup, copy, config, tell, to_replay=True, options=options):
         replay = Replay(run_all, copy, backup.parent / route.timeline, tell, route.backup)
-        replay.apply(route.segments)
+        replay.apply(route.segments, within)
         yield replay
 
 

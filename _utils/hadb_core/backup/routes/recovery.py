@@ -208,6 +208,19 @@ class Recovery:
             return self._route(logs, backup, timeline, LATEST).hole
         return "no backup was made since the binlog was reset"
 
+    def leading_to(self, backup: Backup) -> list[Backup]:
+        """Return the other backups from which binlogs lead to the place of one, the newest first."""
+        others = (one for one in self.catalog.backups.values() if one.name != backup.name)
+        return timelines.bases(self.history, others, _fork_at(backup.timeline, backup.position), LATEST)
+
+    def between(self, base: Backup, backup: Backup) -> Route:
+        """Return the route to a backup from one that is :meth:`leading_to` it. Raises Refused where it has a hole."""
+        logs = continuity.Logs(self.catalog, self.instance)
+        route = self._up_to(logs, base, _fork_at(backup.timeline, backup.position))
+        if route.hole:
+            raise Refused(route.hole)
+        return route
+
     def report(
         self, route: Route, until: float | str | None, warnings: list[str], databases: Sequence[str] = ()
     ) -> Report:
@@ -367,14 +380,13 @@ class Recovery:
             dates = " and ".join(format_time(found.time) for _, found in hits.values())
             raise Refused(f"several timelines have a commit {commit}, of {dates}", "write a time instead")
         ((timeline, (position, found)),) = hits.items()
-        # As if a restore had forked there.
-        target = Timeline("", parent=timeline, fork=position)
+        target = _fork_at(timeline, position)
         bases = timelines.bases(self.history, backups, target, LATEST)
         if not bases:
             source = f"backup {name}" if name else "any backup"
             raise Refused(f"no binlogs lead from {source} to commit {commit}{self._skipped()}", LIST)
         for backup in bases:
-            route = self._along(logs, backup, timelines.legs(self.history, backup, target)[:-1], LATEST)
+            route = self._up_to(logs, backup, target)
             if route.hole:
                 raise Refused(
                     f"commit {commit} cannot be reached: {route.hole}{self._skipped()}", self._nearest(route)
@@ -432,6 +444,9 @@ class Recovery:
     def _route(self, logs: continuity.Logs, backup: Backup, target: Timeline, until: float) -> Route:
         return self._along(logs, backup, timelines.legs(self.history, backup, target), until)
 
+    def _up_to(self, logs: continuity.Logs, backup: Backup, fork: Timeline) -> Route:
+        return self._along(logs, backup, timelines.legs(self.history, backup, fork)[:-1], LATEST)
+
     def _along(self, logs: continuity.Logs, backup: Backup, legs: list[timelines.Leg], until: float) -> Route:
         route = Route.of_backup(backup)
         for leg in legs:
@@ -465,6 +480,11 @@ def of(run_all: RunAll, directory: str, datadir: str, *, note: bool) -> Recovery
     """Read a backup directory and a data directory; ``note`` as for ``instance.look``."""
     catalog, volume = share.catalog(directory), instance.stopped(run_all, datadir)
     return Recovery(catalog, settings.read(), volume, instance.look(volume, catalog, note=note))
+
+
+def _fork_at(timeline: str, position: Position | None) -> Timeline:
+    """Return a place in the binlogs as a target: as if a restore had forked there."""
+    return Timeline("", parent=timeline, fork=position)
 
 
 def _next_unless_refused(routes: Iterator[Route]) -> Route | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import time
@@ -59,6 +60,22 @@ _DIALECTS = {
 }
 
 
+class Failed(Refused):
+    """A commit does not replay. ``without_values`` lacks its statement, for a message that is published."""
+
+    def __init__(self, commit: Commit, statements: str, error: str, remedy: str) -> None:
+        self.without_values = f"the replay fails at {commits.described(commit, '')}: {error}"
+        super().__init__(f"the replay fails at {commits.described(commit, statements)}: {error}", remedy)
+
+
+class OutOfTime(HadbError):
+    """A replay has used up its time, and has not failed in the bytes that are ``done``."""
+
+    def __init__(self, done: int) -> None:
+        self.done = done
+        super().__init__(f"the replay has run out of time after {done >> 20} MiB")
+
+
 class Replay:
     """Brings the trial server forward, in as many steps as needed.
 
@@ -84,11 +101,15 @@ class Replay:
         self._relay_log = copy.path / f"{self._sql.relay_log}.000001"
         self._applied: list[Segment] = []
         self._events: dict[events.Event, str] | None = None
-        self._position = ""
+        self._position, self._deadline = "", math.inf
         self._disabling: dict[Segment, list[str]] = {}
 
-    def apply(self, segments: Sequence[Segment]) -> None:
-        """Apply binlogs. Raises Refused with the commit that fails, and before the disk is full."""
+    def apply(self, segments: Sequence[Segment], within: float = math.inf) -> None:
+        """Apply binlogs ``within`` so many seconds.
+
+        Raises :class:`Failed`, :class:`OutOfTime`, and Refused before the disk is full.
+        """
+        self._deadline = time.monotonic() + within
         meter = progress.Meter(self._tell, "Replaying binlogs", sum(one.end - one.start for one in segments))
         for segment in segments:
             if self._events is None:
@@ -204,6 +225,8 @@ class Replay:
         while (status := self._status())[f"{sql.replica.title()}_SQL_Running"] == "Yes":
             meter.add(max(0, int(status["Relay_Log_Pos"]) - at))
             at = max(at, int(status["Relay_Log_Pos"]))
+            if time.monotonic() > self._deadline:
+                raise OutOfTime(meter.done)
             time.sleep(pause)
             pause = min(pause * 1.2, _LONGEST_PAUSE)
         meter.add(end - at)
@@ -229,13 +252,10 @@ class Replay:
             error = workers[0]["error"] if workers else error
         return re.split(r"\. (?:Default database|Query): '", error)[0]
 
-    def _failure(self, segment: Segment, failed: Commit, error: str) -> Refused:
+    def _failure(self, segment: Segment, failed: Commit, error: str) -> Failed:
         statements = "; ".join(binlog.statements(Segment(segment.path, failed.start, failed.end)))
         before = [*map(self._located, self._applied), segment._replace(end=failed.start)]
-        return Refused(
-            f"the replay fails at {commits.described(failed, statements)}: {error}",
-            commits.way_before(before, self._backup_name),
-        )
+        return Failed(failed, statements, error, commits.way_before(before, self._backup_name))
 
     def _execute(self, sql: str) -> None:
         db_client.execute(self._run_all, f"{sql};\n", trial.SOCKET)

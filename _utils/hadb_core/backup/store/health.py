@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import Path
 from typing import NamedTuple
 
+from hadb_core.backup.store.rehearsals import Rehearsal
 from hadb_core.backup.store.timelines import format_time
 from hadb_core.findings import Finding, finding, first_few
 
@@ -65,6 +67,8 @@ class Health:
         The bytes that the backup directory has room for, and those of one backup.
     offsite, offsite_every
         ``None`` without a restic repository, and the seconds between two copies.
+    rehearsal, rehearsal_file
+        Whether the archived binlogs replay, and where that is recorded.
     """
 
     through: float
@@ -79,10 +83,18 @@ class Health:
     spare: int = 0
     needed: int = 0
     damaged: tuple[str, ...] = ()
+    rehearsal: Rehearsal = Rehearsal()
+    rehearsal_file: Path = Path()
+
+
+def faults(health: Health, directory: str, now: float) -> list[Finding]:
+    """Return what the status reports. A failed rehearsal may last for days, so it hides no other fault."""
+    found = (verdict(health, directory, now), of_rehearsal(health.rehearsal, health.rehearsal_file))
+    return [one for one in found if one]
 
 
 def verdict(health: Health, directory: str, now: float) -> Finding | None:
-    """Return the gravest fault."""
+    """Return the gravest fault of backups, archive and off-site copy."""
     if now - health.through > LAG:
         why = health.error or "it hangs, or is too slow"
         found = f"nothing is archived to {directory} since {format_time(health.through)}: {why}"
@@ -114,14 +126,26 @@ def verdict(health: Health, directory: str, now: float) -> Finding | None:
     return _of_tables(health) or of_offsite or _of_share(health, directory)
 
 
+def of_rehearsal(rehearsal: Rehearsal, file: Path) -> Finding | None:
+    """Return that the last rehearsal has failed; ``file`` has its record."""
+    found = f"the rehearsal of a recovery from backup {rehearsal.start} failed: {rehearsal.failure}"
+    remedy = f"mend that, then {_BACKUP}. To go on without the moments between that backup and the newest: `rm {file}`"
+    return finding("replay-failed", found, remedy) if rehearsal.failure else None
+
+
 def _of_tables(health: Health) -> Finding | None:
     found = f"the newest backup has damaged tables, so no backup expires: {first_few(health.damaged, 3)}"
     remedy = f"repair, restore or drop them, then {_BACKUP}"
     return finding("backup-damaged", found, remedy) if health.damaged else None
 
 
+def is_filling(spare: int, needed: int) -> bool:
+    """Return whether the status warns of a share with so many bytes to spare; a backup takes those ``needed``."""
+    return spare < 2 * needed
+
+
 def _of_share(health: Health, directory: str) -> Finding | None:
-    if health.spare >= 2 * health.needed:
+    if not is_filling(health.spare, health.needed):
         return None
     fitting = "only one more backup" if health.spare >= health.needed else "no further backup"
     return finding("share-filling", f"{directory} has room for {fitting}", MORE_ROOM)
@@ -170,12 +194,16 @@ def gauges(health: Health, now: float) -> dict[str, tuple[float | None, str]]:
     """Return the same for node-exporter."""
     return {
         "backup_ok": (
-            verdict(health, "", now) is None,
+            not faults(health, "", now),
             "Whether hadb-status finds nothing wrong with backups.",
         ),
         "backup_failed": (bool(health.failure), "Whether the last backup failed."),
         "backup_timestamp_seconds": (health.made or None, "When the newest verified backup was made."),
         "archive_timestamp_seconds": (health.through, "When the binlog archive last had every commit."),
+        "replay_timestamp_seconds": (
+            health.rehearsal.proven or None,
+            "When archived binlogs last replayed on a backup, in a rehearsal.",
+        ),
         "offsite_timestamp_seconds": (
             health.offsite.copied if health.offsite else None,
             "When the newest off-site copy began; 0: there is none.",

@@ -25,11 +25,11 @@ class Meter:
 
     def __init__(self, tell: Tell, step: str, total: int) -> None:
         self._tell, self._step, self._total = tell, step, total
-        self._done, self._due = 0, time.monotonic() + _EVERY
+        self.done, self._due = 0, time.monotonic() + _EVERY
 
     def add(self, count: int) -> None:
         """Count bytes."""
-        self._done += count
+        self.done += count
         if time.monotonic() >= self._due:
-            self._tell(f"{self._step}: {self._done >> 20} of {max(self._done, self._total) >> 20} MiB")
+            self._tell(f"{self._step}: {self.done >> 20} of {max(self.done, self._total) >> 20} MiB")
             self._due = time.monotonic() + _EVERY
