@@ -100,13 +100,13 @@ import os
 from hadb_core.effects.db_session import DbSession
 from hadb_core.monitor.logs import Logs
 
-session, logs = DbSession("/run/mysqld/mysqld.sock"), Logs()
+session, logs = DbSession("/run/mysqld/mysqld.sock"), Logs("")
 session.rows("SET GLOBAL slow_query_log_file = 'slow.log', GLOBAL slow_query_log = 1, GLOBAL long_query_time = 0")
 session.close()
-logs.reopen_rotated(session)
+logs.rotate(session)
 for path in ("/var/log/mysql/error.log", "/dbmnt/mysql/slow.log"):
     os.unlink(path)
-    logs.reopen_rotated(session)
+    logs.rotate(session)
     assert os.path.exists(path), path
 session.rows("SELECT 'afterwards'")
 """

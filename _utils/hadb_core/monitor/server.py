@@ -35,7 +35,7 @@ class Server:
         self.release = ""
         self._node = node
         self._session = Session(node.database["socket"])
-        self._commits, self._logs = commits.Commits(), Logs()
+        self._commits, self._logs = commits.Commits(), Logs(node.database["config_file"])
         self._findings: list[Finding] = []
         self._misplaced: list[db_paths.Use] | None = None
         self._known = 0
@@ -66,7 +66,8 @@ class Server:
         self._next_probe = self._node.now + _INTERVAL
         self._next_dump = self._node.now + _FIRST_DUMP
         self._known, self._findings, self.release = server, [], ""
-        self._commits, self._logs, self._misplaced = commits.Commits(), Logs(), None
+        self._commits, self._misplaced = commits.Commits(), None
+        self._logs = Logs(self._node.database["config_file"])
         self._session.close()
 
     def _answers(self) -> bool:
@@ -89,7 +90,7 @@ class Server:
         stall = self._commits.look(node.now, sample, processes)
         if node.now >= self._next_dump:
             self._save_hot_pages()
-        self._logs.reopen_rotated(self._session)
+        self._logs.rotate(self._session)
         if self._misplaced is None:
             self._misplaced = self._off_volume()
         # The one connection above the limit is for the resource agent and for an administrator.
