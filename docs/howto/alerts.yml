@@ -1,29 +1,31 @@
 # Alert rules for Prometheus; docs/howto/monitoring.md says where their metrics come from.
 # Where a target has a label `cluster` of its own, Prometheus renames hadb's to `exported_cluster`.
+# The label `vip` keeps clusters of one name apart.
 groups:
   - name: hadb
     rules:
       # When each node last reported. A dead node has no metrics, and `up` does not say whose node it was.
       # The rule reads its own result, so that no alert ends only because the fault is old: a node is kept for a week,
-      # and beyond that while one of its exporters is down or its Pacemaker runs.
+      # and beyond that while one of its exporters is down or its Pacemaker runs. The ranges bridge a time in which
+      # Prometheus itself was down; 15 days is its default retention.
       # `hadb_host` is `instance` without the port, which the exporters of a node share. `topk` drops earlier labels.
       - record: hadb:last_seen:timestamp_seconds
         expr: >-
           topk by (job, instance) (1,
             label_replace(timestamp(hadb_serving), "hadb_host", "$1", "instance", "(.+?)(:[0-9]+)?")
-            or last_over_time(hadb:last_seen:timestamp_seconds[1d]) > time() - 7 * 86400
-            or last_over_time(hadb:last_seen:timestamp_seconds[1d]) and on (hadb_host)
+            or last_over_time(hadb:last_seen:timestamp_seconds[7d]) > time() - 7 * 86400
+            or last_over_time(hadb:last_seen:timestamp_seconds[15d]) and on (hadb_host)
               label_replace(up == 0 or ha_cluster_pacemaker_nodes{status="online"}, "hadb_host", "$1", "instance", "(.+?)(:[0-9]+)?")
           )
 
       - alert: DatabaseClusterSilent
         expr: >-
-          group by (job, cluster, exported_cluster) (hadb:last_seen:timestamp_seconds)
-          unless group by (job, cluster, exported_cluster) (hadb_serving)
+          group by (job, cluster, exported_cluster, vip) (hadb:last_seen:timestamp_seconds)
+          unless group by (job, cluster, exported_cluster, vip) (hadb_serving)
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ or $labels.exported_cluster $labels.cluster }} reports: both may be dead"
+          summary: "No node of {{ or $labels.exported_cluster $labels.cluster }} at {{ $labels.vip }} reports: both may be dead"
           remedy: salt-run hadb.status
 
       - alert: DatabaseExporterSilent
@@ -56,11 +58,20 @@ groups:
           remedy: salt-run hadb.status
 
       - alert: DatabaseNotServing
-        expr: max by (job, cluster, exported_cluster) (hadb_serving) == 0
+        expr: max by (job, cluster, exported_cluster, vip) (hadb_serving) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No node of {{ or $labels.exported_cluster $labels.cluster }} serves the database's clients
+          summary: No node of {{ or $labels.exported_cluster $labels.cluster }} at {{ $labels.vip }} serves the database's clients
+          remedy: salt-run hadb.status
+
+      - alert: DatabaseClientsWait
+        # Without the code, so that one cause that follows another does not start the five minutes anew.
+        expr: group without (code, severity) (hadb_finding{code=~"writes-blocked|rows-blocked|disk-slow|connections-full"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Clients of {{ or $labels.exported_cluster $labels.cluster }} at {{ $labels.vip }} wait for a lock, a connection or the disk
           remedy: salt-run hadb.status
 
       - alert: DatabaseServiceFault
@@ -165,10 +176,10 @@ groups:
           remedy: docs/howto/grow.md
 
       - alert: DatabaseBackupLate
-        expr: time() - max by (job, cluster, exported_cluster) (hadb_backup_timestamp_seconds) > 36 * 3600
+        expr: time() - max by (job, cluster, exported_cluster, vip) (hadb_backup_timestamp_seconds) > 36 * 3600
         labels: {severity: warning}
         annotations:
-          summary: The last backup of {{ or $labels.exported_cluster $labels.cluster }} that a server could start from is older than 36 hours
+          summary: The last backup of {{ or $labels.exported_cluster $labels.cluster }} at {{ $labels.vip }} that a server could start from is older than 36 hours
           remedy: salt-run hadb.backup
 
       - alert: DatabaseBackupFault
@@ -180,8 +191,8 @@ groups:
           remedy: salt-run hadb.status
 
       - alert: DatabaseArchiveLag
-        expr: time() - max by (job, cluster, exported_cluster) (hadb_archive_timestamp_seconds) > 600
+        expr: time() - max by (job, cluster, exported_cluster, vip) (hadb_archive_timestamp_seconds) > 600
         labels: {severity: warning}
         annotations:
-          summary: No binlog of {{ or $labels.exported_cluster $labels.cluster }} has been archived for ten minutes
+          summary: No binlog of {{ or $labels.exported_cluster $labels.cluster }} at {{ $labels.vip }} has been archived for ten minutes
           remedy: salt-run hadb.status

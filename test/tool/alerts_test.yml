@@ -216,21 +216,21 @@ tests:
       - {series: 'up{job="db",instance="a1:9100",cluster="prod"}', values: '1x30'}
       - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="prod",exported_cluster="b"}', values: '0x30'}
       - {series: 'up{job="db",instance="b1:9100",cluster="prod"}', values: '1x30'}
-      - {series: 'hadb_serving{job="db",instance="c1:9100",cluster="prod",exported_cluster="c"}', values: '1x3 stale'}
+      - {series: 'hadb_serving{job="db",instance="c1:9100",cluster="prod",exported_cluster="c",vip="10.0.3.50"}', values: '1x3 stale'}
       - {series: 'up{job="db",instance="c1:9100",cluster="prod"}', values: '1x3 0x26'}
     promql_expr_test:
       - expr: *firing
         eval_time: 1h
         exp_samples:
           - {labels: '{alertname="DatabaseNotServing",severity="critical",job="db",cluster="prod",exported_cluster="b"}', value: 1}
-          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="prod",exported_cluster="c"}', value: 1}
+          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="prod",exported_cluster="c",vip="10.0.3.50"}', value: 1}
           - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="prod",instance="c1:9100"}', value: 1}
     alert_rule_test:
       - alertname: DatabaseClusterSilent
         eval_time: 1h
         exp_alerts:
-          - exp_labels: {severity: critical, job: db, cluster: prod, exported_cluster: c}
-            exp_annotations: {summary: "No node of c reports: both may be dead", remedy: salt-run hadb.status}
+          - exp_labels: {severity: critical, job: db, cluster: prod, exported_cluster: c, vip: 10.0.3.50}
+            exp_annotations: {summary: "No node of c at 10.0.3.50 reports: both may be dead", remedy: salt-run hadb.status}
 
   - name: two clusters of one name are told apart by their jobs
     interval: 5m
@@ -244,3 +244,46 @@ tests:
         eval_time: 1h
         exp_samples:
           - {labels: '{alertname="DatabaseNotServing",severity="critical",job="db",cluster="b"}', value: 1}
+
+  - name: three clusters with the default name in one job, of which one is dead and one does not serve
+    interval: 5m
+    input_series:
+      - {series: 'hadb_serving{job="db",instance="a1:9100",cluster="nova-db",vip="10.0.1.50"}', values: '1x30'}
+      - {series: 'hadb_archive_timestamp_seconds{job="db",instance="a1:9100",cluster="nova-db",vip="10.0.1.50"}', values: '0+300x30'}
+      - {series: 'hadb_backup_timestamp_seconds{job="db",instance="a1:9100",cluster="nova-db",vip="10.0.1.50"}', values: '0x30'}
+      - {series: 'up{job="db",instance="a1:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="b1:9100",cluster="nova-db",vip="10.0.2.50"}', values: '0x30'}
+      - {series: 'hadb_archive_timestamp_seconds{job="db",instance="b1:9100",cluster="nova-db",vip="10.0.2.50"}', values: '0x30'}
+      - {series: 'hadb_backup_timestamp_seconds{job="db",instance="b1:9100",cluster="nova-db",vip="10.0.2.50"}', values: '-200000x30'}
+      - {series: 'up{job="db",instance="b1:9100"}', values: '1x30'}
+      - {series: 'hadb_serving{job="db",instance="c1:9100",cluster="nova-db",vip="10.0.3.50"}', values: '1x3 stale'}
+      - {series: 'up{job="db",instance="c1:9100"}', values: '1x3 0x26'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DatabaseNotServing",severity="critical",job="db",cluster="nova-db",vip="10.0.2.50"}', value: 1}
+          - {labels: '{alertname="DatabaseArchiveLag",severity="warning",job="db",cluster="nova-db",vip="10.0.2.50"}', value: 1}
+          - {labels: '{alertname="DatabaseBackupLate",severity="warning",job="db",cluster="nova-db",vip="10.0.2.50"}', value: 1}
+          - {labels: '{alertname="DatabaseClusterSilent",severity="critical",job="db",cluster="nova-db",vip="10.0.3.50"}', value: 1}
+          - {labels: '{alertname="DatabaseExporterSilent",severity="warning",job="db",cluster="nova-db",instance="c1:9100"}', value: 1}
+    alert_rule_test:
+      - alertname: DatabaseClusterSilent
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, cluster: nova-db, vip: 10.0.3.50}
+            exp_annotations: {summary: "No node of nova-db at 10.0.3.50 reports: both may be dead", remedy: salt-run hadb.status}
+
+  - name: clients wait, for one reason after the other; another finding does not page
+    interval: 5m
+    input_series:
+      - {series: 'hadb_finding{job="db",instance="a1:9100",cluster="a",code="rows-blocked",severity="warning"}', values: '1 stale'}
+      - {series: 'hadb_finding{job="db",instance="a1:9100",cluster="a",code="connections-full",severity="warning"}', values: '_ 1 stale'}
+      - {series: 'hadb_finding{job="db",instance="b1:9100",cluster="b",code="path-lost",severity="warning"}', values: '1x3'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 0m, exp_samples: []}
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="DatabaseClientsWait",severity="critical",job="db",cluster="a",instance="a1:9100"}', value: 1}
+      - {expr: *firing, eval_time: 10m, exp_samples: []}

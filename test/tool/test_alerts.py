@@ -7,6 +7,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import pytest
 import yaml
 
 import debs
@@ -15,11 +16,12 @@ from documents import ROOT
 SECONDS = 300
 
 
-def test_a_healthy_pair_is_silent_and_each_fault_has_its_alert(tmp_path: Path) -> None:
-    for file in ("docs/howto/alerts.yml", "test/tool/alerts_test.yml"):
+@pytest.mark.parametrize("cases", ["alerts_test.yml", "alerts_after_a_pause_test.yml"])
+def test_a_healthy_pair_is_silent_and_each_fault_has_its_alert(tmp_path: Path, cases: str) -> None:
+    for file in ("docs/howto/alerts.yml", f"test/tool/{cases}"):
         shutil.copy(ROOT / file, tmp_path)
     promtool = debs.unpacked("prometheus") / "usr/bin/promtool"
-    judge = [str(promtool), "test", "rules", "alerts_test.yml"]
+    judge = [str(promtool), "test", "rules", cases]
     done = subprocess.run(judge, cwd=tmp_path, capture_output=True, text=True, timeout=SECONDS, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -133,7 +133,7 @@ def gauges(known: health.Health | None, now: float) -> daemon.Gauges:
 def main() -> None:
     """Report once a second. The argument is ``hadb:backup:at``, a key that 1.2 would refuse in the settings."""
     site = settings.read()
-    reporter, before = daemon.Reporter("hadb-backup.prom", site.cluster), ""
+    reporter, before = daemon.Reporter("hadb-backup.prom"), ""
     watch, care = Watch(site), caretaker.Caretaker(site, at="".join(sys.argv[1:2]))
     for second, _ in enumerate(daemon.seconds(watch.run, care.run)):
         if second % _REPUBLISH == 0:

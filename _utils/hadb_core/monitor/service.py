@@ -40,8 +40,7 @@ class Monitor:
 
     def __init__(self, here: node.Node) -> None:
         self._node = here
-        # Early in an upgrade the settings are still those of a release without the name.
-        self._reporter = daemon.Reporter("hadb-monitor.prom", here.database.get("cluster", ""))
+        self._reporter = daemon.Reporter("hadb-monitor.prom")
         self._peer = PeerReader(here)
         self._link = judge.Link()
         self._disks = Disks(here)

@@ -98,7 +98,7 @@ def test_a_new_timeline_is_the_latest_also_where_the_clock_was_put_back():
 def test_status_and_metrics_tell_the_same(seen, code):
     known = health.Health(**{"through": 1e6, "made": 1e6 - 35 * 3600} | seen)
     fault = health.verdict(known, "/backup", 1e6)
-    metrics = daemon.exposition(health.gauges(known, 1e6), "nova-db")
+    metrics = daemon.exposition(health.gauges(known, 1e6), {"cluster": "nova-db"})
     assert f'\nhadb_backup_ok{{cluster="nova-db"}} {int(not code)}\n' in metrics
     assert (fault and fault.code) == code
     if fault:

@@ -279,7 +279,7 @@ class Host:
     def _redirect(self):
         paths = {
             block: {"DEV": "dev", "BLOCK": "block"},
-            daemon: {"METRICS": "metrics"},
+            daemon: {"METRICS": "metrics", "LATEST": "gauges"},
             activation: {"FILESYSTEMS": "filesystems"},
             data: {"PROC": "proc"},
             network: {"NICS": "net", "IPV6": "ipv6"},

@@ -162,7 +162,7 @@ def of_archiver(code, words, **measured):
         now = time.time()
         known = dataclasses.replace(health.Health(now, made=now, offsite_every=900), **measured)
         host.attributes[notices.BACKUP, host.name] = notices.written(*health.faults(known, "/backup", now))
-        daemon.Reporter("hadb-backup.prom", "nova-db").export(lambda: service.gauges(known, now))
+        daemon.Reporter("hadb-backup.prom").export(lambda: service.gauges(known, now))
 
     return Harm(code, words, with_backups, report)
 

@@ -52,6 +52,7 @@ from hadb_core.ops import volume
 from hadb_core.port import instance
 from support import load
 
+LABELS = 'cluster="nova-db",vip="10.20.0.50"'
 RUNBOOK = (ROOT / "docs/runbook.md").read_text()
 OF_NODES = re.findall(
     r"(?m)^### (.+)$", RUNBOOK[RUNBOOK.index("\n## Codes: ") : RUNBOOK.index("\n## Codes: check, verify")]
@@ -130,7 +131,7 @@ def test_a_healthy_node_reports_nothing(monkeypatch, tmp_path, is_active):
     assert (
         codes(results["verify"]["findings"]) == ["one-fencing-level"] and "retcode" not in results["verify"]
     )
-    assert "hadb_finding" not in host.metrics() and 'hadb_service_ok{cluster="nova-db"} 1' in host.metrics()
+    assert "hadb_finding" not in host.metrics() and f"hadb_service_ok{{{LABELS}}} 1" in host.metrics()
     assert is_active or gives_up_luns(host)
 
 
@@ -163,7 +164,7 @@ def test_each_command_reports_a_fault_as_its_row_says(monkeypatch, tmp_path, har
         assert reports("verify") and reports("check")
         assert harm.words in "".join(said for said in results["verify"].values() if isinstance(said, str))
         assert ("retcode" in results["verify"]) == (severity != "warning" and harm.code not in PASSING)
-    series = f'hadb_finding{{cluster="nova-db",code="{harm.code}",severity="{severity}"}} 1\n'
+    series = f'hadb_finding{{{LABELS},code="{harm.code}",severity="{severity}"}} 1\n'
     assert (series in host.metrics()) == (row.every not in (By.STATUS, By.VERIFY))
     if role == PASSIVE:
         assert (host.health != notices.GOOD) == (harm.code in DEGRADING)
