@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import copy
 import json
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 import yaml
 
 from hadblab import topology_file
+from scenario.formula.pillars import More, text
 from scenario.lab import PILLAR, Lab
 from scenario.sites import TOPOLOGY
 
@@ -57,20 +59,26 @@ def pillars() -> dict[str, dict[str, Any]]:
     return found
 
 
-def described(folder: Path) -> tuple[Path, Path, dict[str, Lab]]:
+def described(
+    folder: Path, machines: dict[str, Any] | None = None, more: Mapping[str, More] | None = None
+) -> tuple[Path, Path, dict[str, Lab]]:
     """Write topology and pillar into a folder, and return both files and a hand on each cluster.
 
     A minion gets the pillar of its own cluster, and the master none: it has to ask for the one that is named.
+
+    machines, more
+        Another :func:`topology`; by a cluster's name, what its pillar says besides.
     """
     folder.mkdir(parents=True, exist_ok=True)
     wires, everything = folder / "topology.json", folder / "pillar.sls"
-    wires.write_text(json.dumps(topology(), indent=1), encoding="utf-8")
+    wires.write_text(json.dumps(machines or topology(), indent=1), encoding="utf-8")
     lines, labs = ["{% set id = grains['id'] %}"], {}
     for name, pillar in pillars().items():
         own = folder / f"{name}.sls"
-        own.write_text(json.dumps(pillar), encoding="utf-8")
+        said = text((more or {}).get(name, {}), json.dumps(pillar))
+        own.write_text(said, encoding="utf-8")
         labs[name] = Lab(own)
-        lines += [f"{{% if id in {list(NODES[name])} %}}", json.dumps(pillar), "{% endif %}"]
+        lines += [f"{{% if id in {list(NODES[name])} %}}", said, "{% endif %}"]
     everything.write_text("\n".join(lines), encoding="utf-8")
     return wires, everything, labs
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
 import shutil
@@ -11,11 +12,11 @@ from scenario.formula import pillars, released
 from scenario.lab import CHECKOUT, PILLAR, UP_SECONDS, Lab
 
 from bench import stand
-from hadblab import ssh
+from hadblab import ssh, up
 
 _HERE = Path(__file__).parent
 _STAND_INS = "/usr/local/lib/stand-in"
-_WITHOUT_A_SAN = {"hadb:storage:multipath:manage": False, "hadb:storage:lvm:manage": False}
+WITHOUT_A_SAN = {"hadb:storage:multipath:manage": False, "hadb:storage:lvm:manage": False}
 _CHECK_OF_LUNS = re.compile(r'^.*(topics=\["luns"\]|proof="volume").*\n|"luns", ', re.MULTILINE)
 
 
@@ -45,7 +46,7 @@ def described(directory: Path, more: pillars.More | None = None) -> Lab:
     pillar, topology = directory / "pillar.sls", directory / "topology.json"
     directory.mkdir(parents=True, exist_ok=True)
     topology.write_text(json.dumps(machines), encoding="utf-8")
-    said = pillars.text({**_WITHOUT_A_SAN, **(more or {})}, PILLAR.read_text(encoding="utf-8"))
+    said = pillars.text({**WITHOUT_A_SAN, **(more or {})}, PILLAR.read_text(encoding="utf-8"))
     pillar.write_text(said, encoding="utf-8")
     return Lab(pillar, topology)
 
@@ -56,9 +57,16 @@ def start(lab: Lab) -> None:
     lab.verb(
         "up", "--no-state-events", f"--topology={lab.topology}", f"--pillar={lab.file}", timeout=UP_SECONDS
     )
+    stand_in(lab)
+
+
+def stand_in(lab: Lab) -> None:
+    """Give a cluster's blank containers the stand-ins. The volume's data is on the LUN that follows the pillar's."""
+    wwid, luns = lab.storage["luns"][0]["wwid"], up.running(lab.run)[1].luns
+    physical, logical = next(pair for pair in itertools.pairwise(luns) if pair[0].wwid == wwid)
     for node in lab.nodes:
         for file in (_HERE / "stand_ins").iterdir():
             ssh.send(
                 lab.run, node, file.read_bytes(), "install", "-D", "/dev/stdin", f"{_STAND_INS}/{file.name}"
             )
-        lab.ask(node, f"{_STAND_INS}/install {lab.storage['luns'][0]['wwid']}")
+        lab.ask(node, f"{_STAND_INS}/install {wwid} {physical.name} {logical.name}")

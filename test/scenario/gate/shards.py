@@ -163,7 +163,7 @@ SHARDS = (
     _built("drill", _QUALIFIED),
     _built("drill-sbd", _QUALIFIED_WITH_SBD),
     _built("drill-sabotaged", _in("drill"), (*_QUALIFIED, *_QUALIFIED_WITH_SBD)),
-    _built("functions", (*_in("functions"), *_in("reactor"), *_in("monitoring"))),
+    _built("functions", (*_in("functions"), *_in("reactor"))),
     _built("other-code", (*_in("other_code"), *_in("two_masters"))),
     _built("nova", (*_in("nova"), *_in("nova_api"))),
     _built("cloud", _in("cloud"), _NOVAS_PASSWORD),
@@ -177,6 +177,7 @@ SHARDS = (
     Shard("ports", _in("ports"), _FIREWALLD),
     Shard("firewalld", _FIREWALLD),
     Shard("clusters", _in("clusters")),
+    Shard("monitoring", _in("monitoring")),
     Shard("adopt", _in("adopt")),
     Shard(
         "upgrade", (*_upgrades(_NEWEST), *_in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"))
