@@ -6,19 +6,25 @@ import hashlib
 import re
 import signal
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from backup_site import PATIENCE, PLACE, Site, any_server, mariadb, tick
+from backup_site import NO_DAYS, PATIENCE, PLACE, Site, mariadb, tick
+from chroots import EACH_SERVER, in_faults
 from database_chroot import Failed
 from scenario.formula import released
+from scenario.wait import until
 
-from hadb_core import notices
+from hadb_core import files, notices
 from hadb_core.backup.store import rehearsals
 from hadb_core.findings import Finding
 
 _BEGINS_REPLAY = r"/^SET GLOBAL \w*_exec_mode/"
+_RESERVE = 64 << 20
 _JOB = ("env", "PYTHONPATH=/mnt/_utils", "python3", "-B")
+
+any_server = pytest.mark.parametrize("site", [*EACH_SERVER, *in_faults("mysql-8.4")], indirect=True)
 
 
 def night(site: Site) -> tuple[str, str]:
@@ -61,6 +67,16 @@ def finding(site: Site) -> Finding:
     return found
 
 
+def exported(site: Site) -> dict[str, float]:
+    """Return the gauges that the archiver writes. The chroot has no directory of node-exporter."""
+    script = "from hadb_core.backup import service as s; s.daemon.METRICS = s.daemon.Path('/run'); s.main()"
+    site.stop_archiver()
+    path = site.work / "run/hadb-backup.prom"
+    with site.running("python3", "-B", "-c", script):
+        until(lambda: "\nhadb_replay_" in (files.read(path) or ""), PATIENCE, "no gauge of the replay", 0.1)
+    return {name: float(value) for name, value in re.findall(r"(?m)^(\w+){.*} (.*)", path.read_text())}
+
+
 def give_up(site: Site) -> None:
     """Run the finding's command."""
     (command,) = re.findall(r"`(rm .*?)`", finding(site).remedy)
@@ -91,6 +107,9 @@ def test_each_night_replays_its_own_binlogs_and_an_idle_one_proves_nothing(site:
     journal = site.run([*_JOB, "-m", "hadb_core.backup.job"]).stdout
     assert f"\nrehearsal: replayed 0 MiB of archived binlogs on backup {third}, in " in journal
     assert recorded(site).proven > proven
+    gauges = exported(site)
+    assert gauges["hadb_replay_timestamp_seconds"] == pytest.approx(recorded(site).proven, abs=1)
+    assert gauges["hadb_backup_ok"] == 1
 
 
 @any_server
@@ -136,7 +155,43 @@ def test_a_commit_that_does_not_replay_is_named_without_its_statement(site: Site
     assert f"the replay fails at commit {commit}" in found and "Can't find record in 'sold'" in found
     assert "confidential" not in said + found
     with pytest.raises(Failed, match=f"the replay fails at commit {commit}"):
-        site.restore("now", name=first)
+        site.call("dbbackup.copy", PLACE, name=first, until="now")
+
+
+@any_server
+def test_a_finding_does_not_show_the_value_of_a_duplicate_key(site: Site) -> None:
+    site.query("CREATE TABLE shop.tokens (token CHAR(20) PRIMARY KEY)")
+    insert = "INSERT INTO shop.tokens VALUES ('confidential')"
+    site.query(insert)
+    night(site)
+    site.query("SET sql_log_bin = 0", "DELETE FROM shop.tokens")
+    site.query(insert)
+    _, said = night(site)
+    assert "Duplicate entry ? for key" in said and "confidential" not in said + finding(site).found
+
+
+def test_a_damaged_backup_is_named_and_the_finding_ends_when_that_expires(site: Site) -> None:
+    first, _ = night(site)
+    site.insert(3)
+    (site.share / first / "shop/sold.ibd").write_bytes(b"")
+    night(site)
+    assert f"backup {first} failed: shop/sold.ibd has a wrong checksum" in finding(site).found
+    site.set_backups(keep_days=NO_DAYS)
+    assert site.call("dbbackup.make", PLACE, keep=2)["removed"] == [first]
+    site.wait_told('"ok"')
+
+
+def test_a_share_without_room_for_the_copy_is_only_reported_as_filling(sites: Callable[..., Site]) -> None:
+    site = sites(disks=(400, 600))
+    first, _ = night(site)
+    site.insert(3)
+    size = site.call("dbbackup.available", PLACE)[first]["bytes"]
+    site.fill(site.share.parent, _RESERVE + size * 9 // 5)
+    assert re.match(r"given up: .* MiB free", night(site)[1])
+    restart_archiver(site)
+    assert "replay-failed" not in site.wait_told("[share-filling]")
+    site.make_room()
+    assert night(site)[1].startswith(f"replayed 0 MiB of archived binlogs on backup {first}")
 
 
 @mariadb
@@ -184,6 +239,41 @@ def test_the_rehearsal_goes_through_a_restore_and_a_crash(site: Site) -> None:
     proven = recorded(site).proven
     site.restore("now")
     assert recorded(site).proven == proven > 0
+
+
+@any_server
+def test_the_rehearsal_goes_through_a_switchover(site: Site) -> None:
+    first, _ = night(site)
+    site.insert(3)
+    site.stop_archiver()
+    site.kill(signal.SIGTERM)
+    # The other node has its own name and records, and archives what the first one has not.
+    site.inside = ("unshare", "--uts", "sh", "-c", 'hostname other && exec "$@"', "sh")
+    (site.work / "lib/backup.json").unlink()
+    site.start()
+    site.query("DELETE FROM shop.sold WHERE id = 3")
+    second, said = night(site)
+    assert site.call("dbbackup.available", PLACE)[second]["node"] == "other"
+    assert said.startswith(f"replayed 0 MiB of archived binlogs on backup {first}")
+    site.wait_told('"ok"')
+
+
+@any_server
+def test_the_rehearsal_goes_through_each_other_kind_of_restore(site: Site) -> None:
+    def is_proven_after_a_change_of(row: int) -> bool:
+        site.query(f"UPDATE shop.sold SET note = UUID() WHERE id = {row}")
+        return night(site)[1].startswith("replayed")
+
+    first, _ = night(site)
+    site.query("DELETE FROM shop.sold WHERE id = 1")
+    site.restore_databases("shop", name=first)
+    assert is_proven_after_a_change_of(1)
+    site.insert(3)
+    site.restore(name=first)
+    assert is_proven_after_a_change_of(2)
+    site.call("dbbackup.undo", PLACE)
+    assert is_proven_after_a_change_of(3)
+    site.wait_told('"ok"')
 
 
 @mariadb
