@@ -12,8 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 HOUR, DAY = 3600, 86400
-WARNED = 7 * DAY
-"""The status warns so many seconds ahead."""
+_WARNED = 7  # days ahead
 # Weeks see the growth that pauses at weekends.
 _PERIODS = (DAY, 7 * DAY)
 _COMPARED = 4  # periods
@@ -49,10 +48,6 @@ class Forecast(NamedTuple):
     growth: float
     full_at: float | None
 
-    def is_near(self, now: float) -> bool:
-        """Return whether it is time to warn."""
-        return self.full_at is not None and self.full_at - now <= WARNED
-
 
 def is_due(record: Sequence[Sample], now: float) -> bool:
     """Return whether it is time for the next sample."""
@@ -66,21 +61,9 @@ def extended(record: Sequence[Sample], new: Sample) -> list[Sample]:
     one jump.
     """
     gap = new.at - record[-1].at if record else 0
-    shift = 0 if 0 <= gap <= _LONGEST_GAP else gap - HOUR
-    moved = [one._replace(at=one.at + shift) for one in record]
+    moved = record if 0 <= gap <= _LONGEST_GAP else [one._replace(at=one.at + gap - HOUR) for one in record]
     old = {one.at // _THINNED: one for one in reversed(moved) if _HOURLY < new.at - one.at <= _KEPT}
     return [*reversed(old.values()), *(one for one in moved if new.at - one.at <= _HOURLY), new]
-
-
-def growth(series: Series) -> float | None:
-    """Return the bytes a day by which something keeps growing; ``None`` where the series is too short to tell."""
-    rates = []
-    for period in _PERIODS:
-        if periods := _last_periods(series, period):
-            middles = [[statistics.median(column) for column in zip(*one, strict=True)] for one in periods]
-            steps = itertools.pairwise(middles)
-            rates.append(min((size - before) / (at - then) for (at, size), (then, before) in steps))
-    return max(0.0, *rates) * DAY if rates else None
 
 
 def forecast(record: Sequence[Sample]) -> Forecast | None:
@@ -91,7 +74,7 @@ def forecast(record: Sequence[Sample]) -> Forecast | None:
     # Where the backups that are to be kept do not fit, their piling up is what fills the share.
     fits = last.due < last.free
     series = [(one.at, one.used + one.due * fits) for one in record]
-    if (rate := growth(series)) is None:
+    if (rate := _growth(series)) is None:
         return None
     if not rate:
         return Forecast(0, None)
@@ -99,30 +82,26 @@ def forecast(record: Sequence[Sample]) -> Forecast | None:
     return Forecast(rate, last.at + room / rate * DAY)
 
 
-def growing(record: Sequence[Sample]) -> list[tuple[str, float]]:
-    """Return the kinds of files that grow notably, with their bytes a day, the fastest first."""
-    return _fastest(
-        {name: growth([(one.at, one.parts.get(name, 0)) for one in record]) for name in record[-1].parts}
-    )
+def recent_growth(record: Sequence[Sample], table: str, size: int, now: float) -> float | None:
+    """Return the bytes a day by which a table has come to its size in about the last day, also in a burst.
+
+    It is ``None`` unless the table was among the largest an hour ago or earlier.
+    """
+    earlier = [(now - at, before) for at, before in _of_table(record, table) if now - at >= HOUR]
+    if not earlier:
+        return None
+    age, before = min(earlier, key=lambda one: abs(one[0] - DAY))
+    return max(0, size - before) / age * DAY
 
 
-def growing_tables(record: Sequence[Sample]) -> list[tuple[str, float]]:
-    """Return the same for tables."""
-    return _fastest({name: growth_of_table(record, name) for name in record[-1].tables})
-
-
-def growth_of_table(record: Sequence[Sample], name: str) -> float | None:
-    """Return a table's bytes a day; ``None`` unless it has been among the largest for long enough."""
-    return growth([(one.at, one.tables[name]) for one in record if name in one.tables])
-
-
-def warning(place: str, record: Sequence[Sample], ahead: Forecast) -> str:
-    """Return when a filesystem will be full, and what grows."""
-    days = ((ahead.full_at or 0) - record[-1].at) / DAY
+def warning(place: str, record: Sequence[Sample], ahead: Forecast | None) -> str:
+    """Return when a filesystem will be full, and what grows; ``""`` unless that is within a week."""
+    if not ahead or ahead.full_at is None or (days := (ahead.full_at - record[-1].at) / DAY) > _WARNED:
+        return ""
     when = f"in about {days:.0f} days" if days >= 2 else "within two days"
     found = f"{place} will be full {when}: it has {amount(record[-1].free)} free"
     found += f" and grows by {amount(ahead.growth)} a day"
-    for words, fastest in (("What grows", growing(record)), ("Of the tables", growing_tables(record))):
+    for words, fastest in (("What grows", _growing(record)), ("Of the tables", _growing_tables(record))):
         if fastest:
             found += f". {words}: " + ", ".join(f"{name} ({amount(rate)})" for name, rate in fastest[:3])
     return found
@@ -146,6 +125,33 @@ def amount(size: float) -> str:
     """Return bytes for a message."""
     unit, name = next((one for one in ((1 << 30, "GiB"), (1 << 20, "MiB")) if size >= one[0]), (1024, "KiB"))
     return f"{size / unit:.1f} {name}"
+
+
+def _growth(series: Series) -> float | None:
+    """Return the bytes a day by which something keeps growing; ``None`` where the series is too short to tell."""
+    rates = []
+    for period in _PERIODS:
+        if periods := _last_periods(series, period):
+            middles = [[statistics.median(column) for column in zip(*one, strict=True)] for one in periods]
+            steps = itertools.pairwise(middles)
+            rates.append(min((size - before) / (at - then) for (at, size), (then, before) in steps))
+    return max(0.0, *rates) * DAY if rates else None
+
+
+def _growing(record: Sequence[Sample]) -> list[tuple[str, float]]:
+    """Return the kinds of files that grow notably, with their bytes a day, the fastest first."""
+    return _fastest(
+        {name: _growth([(one.at, one.parts.get(name, 0)) for one in record]) for name in record[-1].parts}
+    )
+
+
+def _growing_tables(record: Sequence[Sample]) -> list[tuple[str, float]]:
+    """Return the same for tables."""
+    return _fastest({name: _growth(_of_table(record, name)) for name in record[-1].tables})
+
+
+def _of_table(record: Sequence[Sample], name: str) -> Series:
+    return [(one.at, one.tables[name]) for one in record if name in one.tables]
 
 
 def _last_periods(series: Series, period: int) -> list[Series]:

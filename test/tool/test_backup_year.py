@@ -408,7 +408,8 @@ class Year:
             if self.outage:
                 return "archive-lag" in codes
             has_room = files.room(site.share) > SHARE_RESERVE + 2 * self.backup_size
-            return codes <= {"share-filling", "disk-filling"} and (has_room or "share-filling" in codes)
+            expected = {"share-growing", "share-filling", "disk-filling"}
+            return codes <= expected and (has_room or "share-filling" in codes)
 
         until(fits, PATIENCE, lambda: f"the status is {site.status()}", 0.05)
         status = site.status()
@@ -490,7 +491,8 @@ class Year:
 
     def check_volume(self) -> None:
         site = self.site
-        assert {path.name for path in site.volume.iterdir()} <= {RESERVE, ".hadb-offsite", "mysql"}
+        on_volume = {RESERVE, ".hadb-offsite", ".hadb-share-sizes", "mysql"}
+        assert {path.name for path in site.volume.iterdir()} <= on_volume
         if files.room(site.volume) > ROOM_FOR_RESERVE:
             until((site.volume / RESERVE).exists, PATIENCE, "the reserve is not made again", 0.05)
         until(

@@ -1,6 +1,6 @@
 """``hadb-log.service``: on the active node archives the binlogs, and tells the cluster what could be restored.
 
-Two threads use the share and may hang with it: the archiver and the caretaker. The third one reports.
+Three threads use the share and may hang with it: the archiver, the forecast and the caretaker. The fourth one reports.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ import functools
 import sys
 import time
 
-from hadb_core import files, mounts, notices
-from hadb_core.backup import caretaker, offsite
+from hadb_core import files, mounts, notices, space
+from hadb_core.backup import caretaker, offsite, share_sizes
 from hadb_core.backup.restore import replaced
 from hadb_core.backup.routes import recovery
 from hadb_core.backup.save import archive, making
@@ -37,6 +37,7 @@ _TICK = 1  # s
 _REPUBLISH = 10  # s; Pacemaker forgets attributes when it restarts
 _GLANCE = 10  # s between two looks at a hole, the list of backups, free space, the rehearsal and the copy off the site
 _SURVEY = 300  # s between two looks at the whole backup directory
+_FORECAST = 60  # s between two forecasts of its space
 
 
 class Watch:
@@ -45,6 +46,7 @@ class Watch:
     def __init__(self, site: settings.Settings) -> None:
         self.health: health.Health | None = None
         self._site = site
+        self._volume: instance.Volume | None = None
 
     def run(self) -> None:
         """Work for ever."""
@@ -54,7 +56,7 @@ class Watch:
                     time.time(), offsite_every=self._site.offsite_every
                 )
                 try:
-                    volume = instance.running(directly, self._site.socket)
+                    volume = self._volume = instance.running(directly, self._site.socket)
                     while server == places.socket_made(self._site.socket):
                         self._follow(volume, server, known)
                 except (HadbError, OSError) as error:
@@ -62,6 +64,22 @@ class Watch:
             else:
                 self.health = None
             time.sleep(_TICK)
+
+    def foresee(self) -> None:
+        """Keep the forecast of the share's space, for ever."""
+        said = ""
+        while True:
+            while not (known := self.health) or not self._volume:
+                time.sleep(_TICK)
+            try:
+                record = share_sizes.up_to(time.time(), self._site, self._volume)
+                known.forecast, said = space.forecast(record), ""
+                known.outgrown = space.warning(self._site.directory, record, known.forecast)
+            except (HadbError, OSError) as error:
+                # The last forecast stands. A share that fails is the archiver's to report, a full volume the monitor's.
+                if said != (said := f"the share's sizes are not recorded: {reason(error)}"):
+                    print(said, flush=True)
+            time.sleep(_FORECAST)
 
     def _follow(self, volume: instance.Volume, server: int, known: health.Health) -> None:
         """Survey the backup directory, and archive until it or the server may have changed."""
@@ -135,7 +153,7 @@ def main() -> None:
     site = settings.read()
     reporter, before = daemon.Reporter("hadb-backup.prom"), ""
     watch, care = Watch(site), caretaker.Caretaker(site, at="".join(sys.argv[1:2]))
-    for second, _ in enumerate(daemon.seconds(watch.run, care.run)):
+    for second, _ in enumerate(daemon.seconds(watch.run, watch.foresee, care.run)):
         if second % _REPUBLISH == 0:
             reporter.forget()
         known, now = watch.health and dataclasses.replace(watch.health), time.time()

@@ -9,6 +9,7 @@ from typing import Any
 
 from hadb_core.effects import block
 from hadb_core.process import RunAll, directly
+from hadb_core.space import Forecast
 from hadb_core.timeouts import Token
 
 
@@ -35,6 +36,7 @@ class Notes:
     certificates: tuple[object, Any] = (None, None)
     certificate_end: float | None = None
     file_digests: str = ""
+    forecast: Forecast | None = None
 
 
 @dataclass

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import contextlib
+import shutil
+import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, TypedDict
 
 from hadb_core import files, resources, timeouts
 from hadb_core.checks.node import Node
-from hadb_core.effects import block, places, reserve_file, transport, write_protection
+from hadb_core.effects import block, places, reserve_file, sizes, transport, write_protection
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.findings import Finding
 from hadb_core.process import ANY_ANSWER, run
+from hadb_core.space import extended, forecast, warning
 from hadb_core.storage import lvm_report, lvm_site, read_only, storage_ready
 
 EXT4 = Path("/sys/fs/ext4")
@@ -89,6 +92,16 @@ def room_for_writes(node: Node) -> Iterator[Finding]:
         reserve = reserve_file.path_of(Path(node.database["datadir"]))
         free = files.room(node.mount_point)
         yield from storage_ready.exhausted(node.mount_point, free, str(reserve) if reserve.exists() else "")
+
+
+def room_ahead(node: Node) -> Iterator[Finding]:
+    """At its lasting growth, the volume has room for another week."""
+    if record := sizes.recorded(Path(node.mount_point, sizes.OF_VOLUME)):
+        _, used, free = shutil.disk_usage(node.mount_point)
+        record = extended(record, record[-1]._replace(at=time.time(), used=used, free=free))
+    node.notes.forecast = forecast(record)
+    if found := warning(node.mount_point, record, node.notes.forecast):
+        yield storage_ready.outgrown(found)
 
 
 def readiness(node: Node) -> StorageReadiness:

@@ -153,6 +153,7 @@ CHECKS = (
     Check("token-below-bond", WARNING, BOTH, 30, heartbeat.configuration),
     Check("cib-unsaved", WARNING, BOTH, 600, pacemaker.saved_cib),
     Check("disk-filling", WARNING, BOTH, 5, storage.space),
+    Check("volume-growing", WARNING, ACTIVE, 600, storage.room_ahead),
     Check("hidden-files", WARNING, PASSIVE, 30, storage.mount_point),
     Check("certificate-expiring", WARNING, BOTH, 10, server.certificate),
     Check("directory-taken", WARNING, BOTH, 600, server.directories),
@@ -177,6 +178,7 @@ CHECKS = (
     Check("offsite-late", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-check", WARNING, ACTIVE, By.ARCHIVER),
     Check("offsite-prune", WARNING, ACTIVE, By.ARCHIVER),
+    Check("share-growing", WARNING, ACTIVE, By.ARCHIVER),
     Check("share-filling", WARNING, ACTIVE, By.ARCHIVER),
     # A site may have chosen these, so they must not keep its status at WARNING.
     Check("single-path", WARNING, BOTH, By.VERIFY, storage.paths),

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import re
+import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -20,7 +21,7 @@ _ESCAPE = re.compile(r"@(00[2-7][0-9a-f])")
 
 
 class TableSize(NamedTuple):
-    """A table as in ``nova.instances``, its bytes on the volume, and its bytes a day if they are known."""
+    """A table as in ``nova.instances``, its bytes on the volume, and its bytes a day of late, if they are known."""
 
     name: str
     size: int
@@ -33,8 +34,8 @@ def largest_tables(datadir: str | Path, mount_point: str | Path, count: int) -> 
     for folder, name, status in files_below(str(Path(datadir))):
         if table := table_of(str(Path(datadir)), folder, name):
             tables[table] += status.st_blocks * 512
-    largest = tables.most_common(count)
-    return [TableSize(name, size, space.growth_of_table(record, name)) for name, size in largest]
+    largest, now = tables.most_common(count), time.time()
+    return [TableSize(name, size, space.recent_growth(record, name, size, now)) for name, size in largest]
 
 
 def table_of(datadir: str, folder: str, name: str) -> str:
@@ -49,7 +50,7 @@ def files_below(folder: str) -> Iterator[tuple[str, str, os.stat_result]]:
     """Yield directory, name and status of each file. It follows no link, and leaves out what is removed meanwhile."""
     folders = [folder]
     for place in folders:
-        with contextlib.suppress(FileNotFoundError), os.scandir(place) as entries:
+        with contextlib.suppress(FileNotFoundError, NotADirectoryError), os.scandir(place) as entries:
             for entry in entries:
                 with contextlib.suppress(FileNotFoundError):
                     if entry.is_dir(follow_symlinks=False):

@@ -9,12 +9,12 @@ import threading
 import time
 from functools import partial
 
-from hadb_core import notices
+from hadb_core import notices, space
 from hadb_core.checks import listing, table
 from hadb_core.effects import attributes, daemon
 from hadb_core.errors import HadbError
 from hadb_core.findings import DOWN, ERROR, Finding
-from hadb_core.monitor import clients, fencing, judge, memory, network, node, own_port, reach
+from hadb_core.monitor import clients, fencing, judge, memory, network, node, own_port, reach, volume_sizes
 from hadb_core.monitor.disks import Disks
 from hadb_core.monitor.fail_counts import FailCounts, follow_fence_devices
 from hadb_core.monitor.last_resort import LastResort
@@ -67,6 +67,7 @@ class Monitor:
             self._disks.run,
             self._system_disk.run,
             TemporaryFiles(self._node).run,
+            lambda: volume_sizes.keep_record(self._node),
             *(segment.run for segment in self._segments),
             self._clients.run,
             self._clients.save,
@@ -193,6 +194,7 @@ class Monitor:
                 notes.certificate_end,
                 "When the server's certificate expires.",
             ),
+            **space.gauges("volume", notes.forecast if has_volume else None),
             **listing.gauges(found, has_volume),
         }
 

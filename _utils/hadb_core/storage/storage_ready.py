@@ -146,6 +146,11 @@ def crowded(place: Mapping[str, Any], point: str) -> Iterator[Finding]:
             )
 
 
+def outgrown(found: str) -> Finding:
+    """Return that the volume will be full within days."""
+    return finding("volume-growing", found, f"stop what grows, or {_GROW}")
+
+
 def exhausted(point: str, free: int, reserve: str) -> Iterator[Finding]:
     """Yield that the volume has no room left; ``reserve`` is the file that holds some back, if there is one."""
     if free < NO_ROOM:

@@ -7,6 +7,7 @@ import errno
 import json
 import math
 import os
+import shutil
 import time
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
@@ -16,12 +17,12 @@ from typing import NamedTuple
 import certificates
 from fake_host import TIMEOUT, WWID, group, of_pacemaker
 
-from hadb_core import files, notices
+from hadb_core import files, notices, space
 from hadb_core.backup import service
 from hadb_core.backup.store import health
 from hadb_core.checks import table
 from hadb_core.database import db_directories
-from hadb_core.effects import daemon, known_bmcs, redfish, sbd_lun
+from hadb_core.effects import daemon, known_bmcs, redfish, sbd_lun, sizes
 from hadb_core.findings import finding
 from hadb_core.monitor import own_port
 from hadb_core.port import arrivals
@@ -122,6 +123,14 @@ def close_port(host):
 
 def fill_volume(host):
     host.patch.setattr(files, "room", lambda _path: 0)
+
+
+def grow_steadily(host):
+    """For five days, by a fifth of what is free now each day."""
+    now, (_, used, free) = time.time(), shutil.disk_usage(host.home)
+    grown = {now - hours * space.HOUR: used - free * hours // 120 for hours in range(120, 0, -1)}
+    record = [space.Sample(at, size, used + free - size, 0, {"tables": size}, {}) for at, size in grown.items()]
+    sizes.record(host.home / "dbmnt" / sizes.OF_VOLUME, record)
 
 
 def of_server(code):
@@ -451,6 +460,7 @@ HARMS = (
     Harm("filesystem-errors", "has recorded 3 errors", lambda host: host.write("ext4/dm-2/errors_count", "3\n")),
     Harm("root-read-only", "takes no writes", removing("system")),
     Harm("system-disk-hung", "hangs", later=hang_system_disk),
+    Harm("volume-growing", "What grows: tables", grow_steadily),
     Harm("disk-filling", "/var is filling up: 85 %", using(85)),
     Harm("disk-full", "/var is full: 97 %", using(97)),
     Harm("agent-missing", "agents/server is missing", lambda host: host.write("agents/server")),
@@ -523,6 +533,7 @@ HARMS = (
     of_archiver("binlog-filtered", "binlog_do_db", omissions=("binlog_do_db",)),
     of_archiver("backup-damaged", "shop.sold", damaged=("shop.sold: Corrupt",)),
     of_archiver("replay-failed", "wrong checksum", rehearsal=health.Rehearsal(failure="it has a wrong checksum")),
+    of_archiver("share-growing", "will be full in", outgrown="/backup will be full in about 5 days"),
     of_archiver("share-filling", "has room for only one more backup", spare=199, needed=100),
     of_archiver("offsite-lost", "has no repository", offsite=health.Offsite(FRESH, lost="it has no repository")),
     of_archiver("offsite-failed", "no route", offsite=health.Offsite(0, "no route")),

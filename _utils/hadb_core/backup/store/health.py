@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from hadb_core import space
 from hadb_core.backup.store.rehearsals import Rehearsal
 from hadb_core.backup.store.timelines import format_time
 from hadb_core.findings import Finding, finding, first_few
@@ -65,6 +66,8 @@ class Health:
         The settings by which it leaves commits out of them.
     spare, needed
         The bytes that the backup directory has room for, and those of one backup.
+    forecast, outgrown
+        Of the share's space, and the warning if it will be full within days.
     offsite, offsite_every
         ``None`` without a restic repository, and the seconds between two copies.
     rehearsal, rehearsal_file
@@ -85,11 +88,17 @@ class Health:
     damaged: tuple[str, ...] = ()
     rehearsal: Rehearsal = Rehearsal()
     rehearsal_file: Path = Path()
+    forecast: space.Forecast | None = None
+    outgrown: str = ""
 
 
 def faults(health: Health, directory: str, now: float) -> list[Finding]:
-    """Return what the status reports. A failed rehearsal may last for days, so it hides no other fault."""
-    found = (verdict(health, directory, now), of_rehearsal(health.rehearsal, health.rehearsal_file))
+    """Return what the status reports. A failed rehearsal and a forecast may last for days, so they hide no other fault."""
+    found = (
+        verdict(health, directory, now),
+        of_rehearsal(health.rehearsal, health.rehearsal_file),
+        finding("share-growing", health.outgrown, MORE_ROOM) if health.outgrown else None,
+    )
     return [one for one in found if one]
 
 
@@ -208,4 +217,5 @@ def gauges(health: Health, now: float) -> dict[str, tuple[float | None, str]]:
             health.offsite.copied if health.offsite else None,
             "When the newest off-site copy began; 0: there is none.",
         ),
+        **space.gauges("share", health.forecast),
     }

@@ -7,7 +7,7 @@ needs stays, also on a timeline that a restore has abandoned. Another volume's f
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple
 
 from hadb_core.backup.store import timelines
@@ -55,3 +55,17 @@ def expired(
             if leg.timeline in logs:
                 logs[leg.timeline] = min(logs[leg.timeline], leg.start.number)
     return Expired([one.name for one in own if one.name not in kept], logs)
+
+
+def still_to_pile_up(
+    keep: int, keep_days: int, made: Sequence[tuple[float, int]], archive: int, now: float
+) -> int:
+    """Return the bytes that a backup a day and the binlogs will add before as much expires as comes.
+
+    made, archive
+        Time and size of each backup, the oldest first; and the size of the archived binlogs.
+    """
+    kept = max(keep - 1, keep_days)
+    if not made or (days := max(0, now - made[0][0]) / 86400) >= kept:
+        return 0
+    return (kept - int(days)) * made[-1][1] + int(archive * (kept / max(1, days) - 1))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import shutil
 import subprocess
 import threading
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from hadb_core import files
+from hadb_core.effects import sizes
 from hadb_core.errors import Refused
 from hadb_core.process import RunAll, start
 
@@ -53,20 +53,15 @@ class Disk(NamedTuple):
 
 def length(folder: Path, without: Collection[Path] = ()) -> int:
     """Return the bytes that a copy of a directory takes. Its files may take fewer: holes, or a compressing share."""
-    return sum(status.st_size for path, status in _files_below(folder) if path not in without)
+    below = sizes.files_below(str(folder))
+    return sum(
+        status.st_size for place, name, status in below if not without or Path(place, name) not in without
+    )
 
 
 def occupied(folder: Path) -> int:
     """Return the bytes that the files of a directory take on their disk, which its removal frees."""
-    return sum(status.st_blocks * 512 for _, status in _files_below(folder))
-
-
-def _files_below(folder: Path) -> Iterator[tuple[Path, os.stat_result]]:
-    """Yield each file with its status. One that is removed meanwhile is left out."""
-    for place, _, names in os.walk(folder):
-        for path in (Path(place, name) for name in names):
-            with contextlib.suppress(FileNotFoundError):
-                yield path, path.lstat()
+    return sum(status.st_blocks * 512 for _, _, status in sizes.files_below(str(folder)))
 
 
 @contextlib.contextmanager
