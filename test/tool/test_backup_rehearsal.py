@@ -90,7 +90,7 @@ def test_each_night_replays_its_own_binlogs_and_an_idle_one_proves_nothing(site:
     assert said == "nothing replayed: no earlier backup leads to this one"
     site.query("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS")
     second, said = night(site)
-    assert (said, recorded(site)) == (f"nothing replayed: no commit since backup {first}", (0, second, ""))
+    assert (said, recorded(site)) == (f"nothing replayed: no commit since backup {first}", (0, second, "", 0))
     site.wait_told('"ok"')
 
     stored, began = checksums(site.share / second), time.time()
@@ -181,16 +181,23 @@ def test_a_damaged_backup_is_named_and_the_finding_ends_when_that_expires(site: 
     site.wait_told('"ok"')
 
 
-def test_a_share_without_room_for_the_copy_is_only_reported_as_filling(sites: Callable[..., Site]) -> None:
-    site = sites(disks=(400, 600))
+@pytest.mark.parametrize(
+    ("backups", "words"), [(1.8, "no further backup"), (4, "MiB for the rehearsal")], ids=["full", "tight"]
+)
+def test_a_share_without_room_for_the_copy_is_only_reported_as_filling(
+    sites: Callable[..., Site], backups: float, words: str
+) -> None:
+    site = sites(disks=(600, 800), innodb_log_file_size="160M")
     first, _ = night(site)
     site.insert(3)
     size = site.call("dbbackup.available", PLACE)[first]["bytes"]
-    site.fill(site.share.parent, _RESERVE + size * 9 // 5)
+    site.fill(site.share.parent, _RESERVE + int(size * backups))
     assert re.match(r"given up: .* MiB free", night(site)[1])
     restart_archiver(site)
-    assert "replay-failed" not in site.wait_told("[share-filling]")
+    told = site.wait_told("[share-filling]")
+    assert words in told and "replay-failed" not in told
     site.make_room()
+    site.wait_told('"ok"')
     assert night(site)[1].startswith(f"replayed 0 MiB of archived binlogs on backup {first}")
 
 
@@ -285,7 +292,7 @@ def test_a_rehearsal_whose_database_has_left_blames_no_binlog(site: Site) -> Non
     leave = f"rm -rf /run/mysqld/mysqld.sock {PLACE}/partial-*"
     site.filter_sql(f"/^CHANGE MASTER TO RELAY_LOG_FILE/e {leave}", "backup")
     assert site.call("dbbackup.make", PLACE)["rehearsal"] == "given up: the database has stopped or moved"
-    assert recorded(site) == (0, first, "")
+    assert recorded(site) == (0, first, "", 0)
 
 
 @any_server

@@ -120,6 +120,14 @@ def test_a_failed_rehearsal_is_told_beside_another_fault_and_keeps_the_last_proo
     assert found.found.endswith("older failed: binlog 3 is missing") and f"`rm {file}`" in found.remedy
 
 
+@pytest.mark.parametrize(("spare", "lacking"), [(300, ["200"]), (499, ["1"]), (500, [])])
+def test_a_share_is_filling_until_it_has_what_the_last_rehearsal_needed(spare, lacking):
+    rehearsal = rehearsals.Rehearsal(needed=500 << 20)
+    known = health.Health(1e6, made=1e6, spare=spare << 20, needed=100 << 20, rehearsal=rehearsal)
+    found = [(one.code, one.found.split()[9]) for one in health.faults(known, "/backup", 1e6)]
+    assert found == [("share-filling", megabytes) for megabytes in lacking]
+
+
 def test_a_record_with_any_byte_changed_is_not_believed(tmp_path):
     path = tmp_path / "record"
     records.write(path, {"position": 1234})

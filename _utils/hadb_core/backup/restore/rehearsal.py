@@ -50,11 +50,18 @@ def _rehearse(run_all: RunAll, able: Recovery, name: str, tell: progress.Tell) -
     base = next((one for one in bases if one.name == before.start), bases[0] if bases else None)
     outcome, said = Rehearsal(before.proven, name), "nothing replayed: no earlier backup leads to this one"
     if base:
+        spare = room.Disk(directory).spare()
         try:
             is_proof, said = _try(run_all, able, base, new, tell)
+        except room.Full as full:
+            # That says nothing of the archive, for better or worse.
+            failure = before.failure if before.start == base.name else ""
+            outcome = Rehearsal(before.proven, base.name, failure, spare + full.lacking)
+            said = f"given up: {full}"
         except (HadbError, OSError) as error:
-            if excuse := _excuse(able, error):
-                return f"given up: {excuse}"
+            # The node that has the database now removes what this one has on the share.
+            if not able.site.server():
+                return "given up: the database has stopped or moved"
             why = error.without_values if isinstance(error, replay.Failed) else reason(error)
             outcome = Rehearsal(before.proven, base.name, why)
             said = str(health.of_rehearsal(outcome, rehearsals.path(directory, filesystem)))
@@ -62,16 +69,6 @@ def _rehearse(run_all: RunAll, able: Recovery, name: str, tell: progress.Tell) -
             outcome = outcome._replace(proven=time.time()) if is_proof else outcome
     rehearsals.record(directory, filesystem, outcome)
     return said
-
-
-def _excuse(able: Recovery, error: Exception) -> str:
-    """Return why an error says nothing of the archive, where the status has its cause anyway."""
-    # The node that has the database now removes what this one has on the share.
-    if not able.site.server():
-        return "the database has stopped or moved"
-    spare = room.Disk(able.catalog.directory).spare()
-    is_reported = isinstance(error, room.Full) and health.is_filling(spare, making.size_of(able.volume))
-    return str(error) if is_reported else ""
 
 
 def _try(run_all: RunAll, able: Recovery, base: Backup, new: Backup, tell: progress.Tell) -> tuple[bool, str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -148,15 +149,14 @@ def _of_tables(health: Health) -> Finding | None:
     return finding("backup-damaged", found, remedy) if health.damaged else None
 
 
-def is_filling(spare: int, needed: int) -> bool:
-    """Return whether the status warns of a share with so many bytes to spare; a backup takes those ``needed``."""
-    return spare < 2 * needed
-
-
 def _of_share(health: Health, directory: str) -> Finding | None:
-    if not is_filling(health.spare, health.needed):
+    if health.spare < 2 * health.needed:
+        fitting = "only one more backup" if health.spare >= health.needed else "no further backup"
+    elif health.spare < health.rehearsal.needed:
+        lacking = math.ceil((health.rehearsal.needed - health.spare) / (1 << 20))
+        fitting = f"backups, but lacks at least {lacking} MiB for the rehearsal of a recovery"
+    else:
         return None
-    fitting = "only one more backup" if health.spare >= health.needed else "no further backup"
     return finding("share-filling", f"{directory} has room for {fitting}", MORE_ROOM)
 
 

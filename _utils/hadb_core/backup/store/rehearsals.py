@@ -18,11 +18,14 @@ class Rehearsal(NamedTuple):
         The backup that the next one begins with: the binlogs from there on have not replayed yet.
     failure
         Why the last one failed.
+    needed
+        Where it was given up for lack of room: the bytes that the backup directory must have to spare, at least.
     """
 
     proven: float = 0.0
     start: str = ""
     failure: str = ""
+    needed: int = 0
 
 
 def path(directory: Path, filesystem: str) -> Path:

@@ -21,7 +21,11 @@ _LOOK = 0.02  # s
 
 
 class Full(Refused):
-    """A write would take what is reserved."""
+    """A write would take what is reserved: so many bytes are ``lacking``."""
+
+    def __init__(self, reason: str, remedy: str, lacking: int) -> None:
+        self.lacking = lacking
+        super().__init__(reason, remedy)
 
 
 class Disk(NamedTuple):
@@ -44,6 +48,7 @@ class Disk(NamedTuple):
                 f"{self.path} has {free >> 20} MiB free, and {(needed + reserve) >> 20} MiB are needed, "
                 f"with a reserve of {reserve >> 20}",
                 self.remedy,
+                needed + reserve - free,
             )
 
     def _free_and_reserve(self) -> tuple[int, int]:
