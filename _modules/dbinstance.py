@@ -5,9 +5,10 @@ account. SQL travels by standard input. No password is in an argument or a resul
 """
 
 from hadb_core import arguments
-from hadb_core.database import db_facts, db_pending
+from hadb_core.database import db_facts, db_overview, db_pending
 from hadb_core.findings import Error
 from hadb_core.host import Host
+from hadb_core.ops import activity as activity_ops
 from hadb_core.ops import server, server_online
 from hadb_minion import host
 
@@ -51,6 +52,18 @@ def health(socket: str = server.SOCKET) -> db_facts.Health:
         salt 'db*' dbinstance.health
     """
     return server.health(host(globals()), socket)
+
+
+def activity() -> db_overview.Overview:
+    """Return what ``salt-run hadb.activity`` shows, on the node that has the database.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-call dbinstance.activity
+    """
+    return activity_ops.activity(host(globals()))
 
 
 def durability(socket: str = server.SOCKET) -> db_facts.Durability:

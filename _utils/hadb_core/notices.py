@@ -26,6 +26,8 @@ OF_COROSYNC = "/etc/corosync/corosync.conf"
 NO_VOTE, NO_GATEWAY = "quorum-device", "gateway-lost"
 TOLD = 7
 """Seconds that an outage has lasted when it is reported."""
+WAITED = r"^\[([a-z-]+)\] (?:(\d+) s ago clients began to wait, for (\d+) s (so far|in all): )?(.*)"
+"""What :func:`waited` returns, and the lines with details that follow it."""
 _NOTICE = re.compile(r"\[([a-z-]+)\] (.*?)(?:; (.*))?", re.DOTALL)
 _NEXT_NOTICE = re.compile(r" (?=\[[a-z-]+\] )")
 _LONGEST = 400
@@ -51,6 +53,12 @@ def written(*found: Finding | None) -> str:
     """Return an attribute's value: one line, without the quotes that ``attrd_updater`` puts around it."""
     lines = (f"[{one.code}] {_plain(one.found)}; {one.remedy}" for one in found if one)
     return " ".join(lines).replace('"', "'") or WELL
+
+
+def waited(one: Finding, ago: float, seconds: float, *, is_over: bool) -> str:
+    """Return the monitor's line in the journal for a finding that clients wait."""
+    length = f"{seconds:.0f} s {'in all' if is_over else 'so far'}"
+    return f"[{one.code}] {ago:.0f} s ago clients began to wait, for {length}: {_plain(one.found)}"
 
 
 def _plain(found: str) -> str:

@@ -114,6 +114,8 @@ CHECKS = (
     # The service is impaired.
     Check("restore-unfinished", WARNING, ACTIVE, 5, server.restore),
     Check("writes-blocked", WARNING, ACTIVE, By.PROBES),
+    Check("rows-blocked", WARNING, ACTIVE, By.PROBES),
+    Check("disk-slow", WARNING, ACTIVE, By.PROBES),
     Check("connections-full", WARNING, ACTIVE, By.PROBES),
     Check("overloaded", WARNING, ACTIVE, By.PROBES),
     Check("read-only", WARNING, ACTIVE, By.PROBES),

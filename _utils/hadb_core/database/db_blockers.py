@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from hadb_core.database.db_locks import ROW, SERVER, Wait
@@ -118,11 +118,26 @@ def held(wait: Wait) -> str:
 
 def told(one: Blocker) -> str:
     """Return who blocks, since when, what and whom."""
-    count, first = len(one.waits), one.first.process
-    whom = clients(wait.process for _, wait in one.waits)
-    found = f"{holder(one)} holds {held(one.first)}, and {count} {'waits' if count == 1 else 'wait'} for it: {whom}"
+    first, whom = one.first.process, clients(wait.process for _, wait in one.waits)
+    found = f"{holder(one)} holds {held(one.first)}, and has held up {whom}"
     is_queue = one.first.kind != ROW and one.waits[-1][0] > 1
     return f"{found}, behind the {first.verb} of session {first.session}" if is_queue else found
+
+
+def chain(one: Blocker, most: int) -> Iterator[str]:
+    """Yield a line for the blocker, and indented ones for those behind it; equal statements share a line."""
+    runs = f": {one.process.shape}" if one.process and one.process.statement else ""
+    yield f"{holder(one)} holds {held(one.first)}{runs}"
+    alike: dict[tuple[int, str, str], list[Process]] = {}
+    for distance, wait in one.waits:
+        alike.setdefault((distance, wait.process.account, wait.process.shape), []).append(wait.process)
+    for (distance, account, shape), (first, *more) in list(alike.items())[:most]:
+        who = (
+            f"{len(more) + 1} sessions of {account}" if more else f"session {first.session} of {first.client}"
+        )
+        yield f"{'  ' * min(distance, 4)}{who}, {first.seconds} s: {shape}"
+    if rest := sum(map(len, list(alike.values())[most:])):
+        yield f"  and {rest} more"
 
 
 def clients(processes: Iterable[Process], most: int = 3) -> str:
@@ -133,7 +148,9 @@ def clients(processes: Iterable[Process], most: int = 3) -> str:
 
 def ending(found: Sequence[Blocker]) -> str:
     """Return what ends these waits, for a remedy."""
-    alive = [one for one in found if one.process and not (one.transaction and one.transaction.is_rolling_back)]
+    alive = [
+        one for one in found if one.process and not (one.transaction and one.transaction.is_rolling_back)
+    ]
     if alive:
         return f"{killing(one.session for one in alive)} on the active node ends that, and rolls back what is not committed"
     if any(one.transaction and one.transaction.is_rolling_back for one in found):

@@ -244,7 +244,8 @@ def _of_flavour(flavour: str) -> dict[str, str]:
     if flavour == "mysql":
         # The X protocol would listen on a port of its own. auth_socket is how root logs in.
         return {"mysqlx": "OFF", "plugin_load_add": "auth_socket.so"}
-    return {}
+    # Without it MariaDB does not say who holds the lock on a table that others wait for.
+    return {"plugin_load_add": "metadata_lock_info.so"}
 
 
 def _translated(flavour: str, name: str) -> str:

@@ -123,4 +123,9 @@ def _wanted(process: Process, granted: Mapping[str, Sequence[tuple[int, int]]]) 
 
 
 def _runs_longer(other: Process | None, than: Process) -> bool:
-    return other is not None and not other.is_idle and other.seconds >= than.seconds and not waits_for_a_table(other)
+    return (
+        other is not None
+        and not other.is_idle
+        and other.seconds >= than.seconds
+        and not waits_for_a_table(other)
+    )

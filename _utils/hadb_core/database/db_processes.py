@@ -9,7 +9,6 @@ from typing import NamedTuple
 BACKUP_LOCK = "Waiting for backup lock"
 TABLE_LOCK = "Waiting for table metadata lock"
 GLOBAL_LOCKS = (BACKUP_LOCK, "Waiting for global read lock", "Waiting for commit lock")
-WRITES = frozenset({"INSERT", "UPDATE", "DELETE", "REPLACE"})
 # The verbs of schema changes and of table maintenance.
 DDL = frozenset({"ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE", "ANALYZE"})
 # The client prints a statement's line breaks and tabs as \n and \t.
@@ -45,6 +44,11 @@ class Process(NamedTuple):
         return f"{self.account}@{self.host}"
 
     @property
+    def is_client(self) -> bool:
+        """Whether it has a connection, unlike the server's own threads."""
+        return bool(self.host) and self.command != "Daemon"
+
+    @property
     def is_idle(self) -> bool:
         """Whether the server waits for the client's next statement."""
         return self.command == "Sleep"
@@ -78,4 +82,6 @@ def of_row(row: Sequence[str]) -> Process:
         "" if cell == "NULL" else cell for cell in row[:8]
     )
     without_port = host.rpartition(":")[0] or host
-    return Process(state, statement, int(session), account, without_port, database, command, int(seconds or 0))
+    return Process(
+        state, statement, int(session), account, without_port, database, command, int(seconds or 0)
+    )

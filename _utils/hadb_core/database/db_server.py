@@ -30,6 +30,11 @@ def unreachable(err: str) -> bool:
     return bool(_UNREACHABLE.search(err))
 
 
+def is_full(err: str) -> bool:
+    """Return whether a client's error says that the server has no connection left."""
+    return bool(re.search(r"\b1040\b", err))
+
+
 def said(err: str) -> str:
     """Return the error lines of a client's output, without statements and stored forms of passwords.
 

@@ -84,7 +84,9 @@ def _mariadb_holders(ask: Ask, transactions: Rows) -> dict[int, tuple[str, froze
     return {session: (tables.get(place, ""), frozenset(holders[place])) for session, place in places.items()}
 
 
-def _mysql_holders(ask: Ask, transactions: Rows, locks: Sequence[Lock]) -> dict[int, tuple[str, frozenset[int]]]:
+def _mysql_holders(
+    ask: Ask, transactions: Rows, locks: Sequence[Lock]
+) -> dict[int, tuple[str, frozenset[int]]]:
     """Return the same. The table is the one that both have in use, if that is one alone."""
     sessions = dict(_sessions(transactions))
     holders: dict[int, set[int]] = defaultdict(set)

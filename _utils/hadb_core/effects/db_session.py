@@ -23,6 +23,11 @@ class DbSession:
         self._socket = socket
         self._client: subprocess.Popen[bytes] | None = None
 
+    @property
+    def is_open(self) -> bool:
+        """Whether it has a connection from an earlier question."""
+        return self._client is not None
+
     def rows(self, sql: str) -> list[list[str]]:
         """Return the rows of statements. Hangs with a server that does; raises CommandFailed at any error."""
         self.send(sql)

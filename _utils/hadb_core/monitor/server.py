@@ -8,14 +8,16 @@ import time
 from pathlib import Path
 
 from hadb_core import untrusted
-from hadb_core.database import db_facts, db_paths
-from hadb_core.effects import server_paths
+from hadb_core.database import db_facts, db_paths, db_server
+from hadb_core.effects import daemon, server_paths
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.findings import Finding, finding
-from hadb_core.monitor import commits
+from hadb_core.monitor import commits, waits
 from hadb_core.monitor.logs import Logs
 from hadb_core.monitor.node import Node
 from hadb_core.monitor.session import Session
+from hadb_core.monitor.slow_disk import SlowDisk
+from hadb_core.monitor.waiting_clients import WaitingClients
 from hadb_core.notices import TOLD
 
 _INTERVAL = 2  # s
@@ -24,6 +26,11 @@ _FIRST_DUMP = 60  # s after the start
 _DUMP_INTERVAL, _LONGEST_DUMP_INTERVAL, _DUMP_BYTES = 300, 3600, 16 << 30
 # Errors of the server itself; those of its client begin with 2, and 1053 and 1927 say that the session has ended.
 _ANSWERED = re.compile(r"ERROR (?!1053|1927|4031)[13-9]\d{3}")
+_NO_CONNECTION = finding(
+    "connections-full",
+    "all connections are in use, also the one that the server keeps for an administrator",
+    "stop the client that has them: `ss -tn` on the active node lists their addresses",
+)
 _BUFFER_POOL = """SELECT @@innodb_buffer_pool_dump_at_shutdown + 0, @@innodb_buffer_pool_size;
 SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_load_status'"""
 
@@ -35,8 +42,11 @@ class Server:
         self.release = ""
         self._node = node
         self._session = Session(node.database["socket"])
-        self._commits, self._logs = commits.Commits(), Logs(node.database["config_file"])
+        self._clients, self._logs = WaitingClients(self._session.rows), Logs(node.database["config_file"])
+        self.disk = SlowDisk(node)
         self._findings: list[Finding] = []
+        self._episodes: list[waits.Episode] = []
+        self._journal = waits.Journal()
         self._misplaced: list[db_paths.Use] | None = None
         self._known = 0
         self._next_probe = self._next_dump = node.now
@@ -46,7 +56,22 @@ class Server:
         # A server that has just started owes nothing for the time before.
         if self._node.server() in (0, self._known) and self._node.now - self._next_probe >= TOLD:
             return [finding("server-silent", "the server does not answer", "see its error log")]
-        return self._findings
+        return [*(one.finding for one in self._all_episodes()), *self._findings]
+
+    def gauges(self) -> daemon.Gauges:
+        """Return the metrics of a server that runs here."""
+        seconds = self._clients.seconds
+        known = {
+            "clients_waiting": (
+                len(seconds),
+                "Sessions that wait for a lock on a row, a table or the server.",
+            ),
+            "longest_wait_seconds": (max(seconds, default=0), "The age of the oldest statement that waits."),
+        }
+        return known if self.release else {}
+
+    def _all_episodes(self) -> list[waits.Episode]:
+        return [*self._episodes, *self.disk.episodes()]
 
     def run(self) -> None:
         """Work for ever."""
@@ -56,9 +81,11 @@ class Server:
                 self._follow(server)
             elif server:
                 if node.now >= self._next_probe and self._answers():
-                    self._next_probe = node.now + (0 if self._commits.is_waiting else _INTERVAL)
+                    self._next_probe = node.now + (0 if self._clients.commits.is_waiting else _INTERVAL)
             elif not node.is_mounted():
                 self._next_probe = node.now + _INTERVAL
+            for line in self._journal.lines(node.now, self._all_episodes()):
+                print(line, flush=True)
             time.sleep(1)
 
     def _follow(self, server: int) -> None:
@@ -66,7 +93,7 @@ class Server:
         self._next_probe = self._node.now + _INTERVAL
         self._next_dump = self._node.now + _FIRST_DUMP
         self._known, self._findings, self.release = server, [], ""
-        self._commits, self._misplaced = commits.Commits(), None
+        self._clients, self._episodes, self._misplaced = WaitingClients(self._session.rows), [], None
         self._logs = Logs(self._node.database["config_file"])
         self._session.close()
 
@@ -78,27 +105,33 @@ class Server:
             why = error.err if isinstance(error, CommandFailed) else str(error)
             if isinstance(error, CommandFailed) and not _ANSWERED.search(why):
                 return False
-            self._findings = [
-                finding("server-refuses", f"the server refuses root: {why}", "see its error log")
-            ]
+            if db_server.is_full(why):
+                # What was found before names who has them.
+                is_named = any(one.finding.code == _NO_CONNECTION.code for one in self._episodes)
+                self._episodes += (
+                    [] if is_named else [waits.Episode(_NO_CONNECTION, self._node.now, self._node.now)]
+                )
+                return True
+            self._episodes, self._findings = (
+                [],
+                [finding("server-refuses", f"the server refuses root: {why}", "see its error log")],
+            )
         return True
 
     def _look(self) -> list[Finding]:
-        node, sample = self._node, self._session.sample()
+        node, was_logged_in, sample = self._node, self._session.is_open, self._session.sample()
         self.release = sample.version.split()[0]
-        processes = self._session.processes() if self._commits.needs_processes(sample) else []
-        stall = self._commits.look(node.now, sample, processes)
+        self._episodes = self._clients.look(node.now, sample)
         if node.now >= self._next_dump:
             self._save_hot_pages()
         self._logs.rotate(self._session)
         if self._misplaced is None:
             self._misplaced = self._off_volume()
         # The one connection above the limit is for the resource agent and for an administrator.
-        if sample.connections >= sample.max_connections:
+        if sample.connections > sample.max_connections and not was_logged_in:
             self._session.close()
-        found = [stall] if stall else []
         notes = (untrusted.text(Path(node.database["datadir"], name)) for name in db_facts.UPGRADE_FILES)
-        found += commits.of_server(sample, next(filter(None, notes), ""), os.cpu_count() or 1)
+        found = list(commits.of_server(sample, next(filter(None, notes), ""), os.cpu_count() or 1))
         return [*found, db_paths.off_volume(self._misplaced)] if self._misplaced else found
 
     def _off_volume(self) -> list[db_paths.Use]:

@@ -75,6 +75,7 @@ class Monitor:
             self._clients.relay.signatures.follow_key,
             *(forwarder.run for forwarder in self._clients.forwarders.values()),
             self._server.run,
+            self._server.disk.run,
             self._vips.run,
             self._own_port.run,
             self._fence_test.run,
@@ -195,6 +196,7 @@ class Monitor:
                 "When the server's certificate expires.",
             ),
             **space.gauges("volume", notes.forecast if has_volume else None),
+            **self._server.gauges(),
             **listing.gauges(found, has_volume),
         }
 

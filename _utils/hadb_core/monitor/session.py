@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from hadb_core.database import db_paths
-from hadb_core.database.db_processes import Process
 from hadb_core.effects.db_session import DbSession
 from hadb_core.monitor.commits import Sample
 
@@ -16,8 +15,6 @@ _OF_THE_INSTANCE = (
     "log_bin_basename",
 )
 _PLACES = f"SHOW GLOBAL VARIABLES WHERE Variable_name IN {_OF_THE_INSTANCE}"
-# Columns of SHOW PROCESSLIST.
-_STATE, _INFO = 6, 7
 
 
 class Session(DbSession):
@@ -42,7 +39,3 @@ class Session(DbSession):
         found = {row[0]: row[1] for row in self.rows(_PLACES)}
         found["log_bin"] = found.pop("log_bin_basename", "")
         return found
-
-    def processes(self) -> list[Process]:
-        """Return what the server's sessions do. Unlike information_schema, SHOW needs no temporary table on disk."""
-        return [Process(row[_STATE], row[_INFO]) for row in self.rows("SHOW FULL PROCESSLIST")]

@@ -7,7 +7,7 @@ import re
 import time
 from typing import TypeAlias
 
-from hadb_core import files
+from hadb_core import files, notices
 from hadb_core.database import db_log
 from hadb_core.host import Host, remote
 from hadb_core.past import outages, signs
@@ -43,7 +43,7 @@ def _journal(host: Host, seconds: float) -> list[LogLine]:
         "--output=json",
         "--output-fields=MESSAGE,SYSLOG_IDENTIFIER",
         *(f"--identifier={program}" for program in signs.SPEAKERS),
-        f"--grep={signs.WORDS}|{outages.WORDS}",
+        f"--grep={signs.WORDS}|{outages.WORDS}|{notices.WAITED}",
         answers=(0, 1),  # 1: nothing matches
         timeout=_TIMEOUT,
     ).out.splitlines()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import io
 import json
 import tarfile
@@ -12,8 +13,9 @@ from pathlib import Path
 from typing import TypedDict
 
 from hadb_core import files, process
-from hadb_core.errors import CommandFailed
+from hadb_core.errors import CommandFailed, Refused
 from hadb_core.host import Host, remote
+from hadb_core.ops import activity
 from hadb_core.orch import support_case
 from hadb_core.pillar import document as documents
 
@@ -60,6 +62,9 @@ def _contents(host: Host, hours: int) -> Iterator[tuple[str, str]]:
     settings = host.document()
     yield "settings.json", json.dumps(settings, indent=1)
     yield "version.json", json.dumps(host.code_version(), indent=1)
+    # The passive node has none.
+    with contextlib.suppress(Refused):
+        yield "activity.json", json.dumps(activity.activity(host), indent=1)
     for name, argv in support_case.COMMANDS.items():
         try:
             done = host.run(*(word.format(hours=hours) for word in argv), timeout=_TIMEOUT)

@@ -13,7 +13,7 @@ _HARMLESS = {
     "corosync": {"authkey_fingerprint", "authkey_new", "minion_public_key", "pending"},
     "dbbackup": {"catalog", "running"},
     "dbcontent": {"rotations"},
-    "dbinstance": {"drain", "health", "pending", "versions"},
+    "dbinstance": {"activity", "drain", "health", "pending", "versions"},
     "file": {"file_exists", "lstat", "read"},
     "hadb": {
         *("adoption", "answering", "collect", "collected", "facts", "half_installed"),

@@ -25,7 +25,7 @@ def status(found: Mapping[str, Any]) -> str:
 
     return _parts(
         found["cluster"],
-        _columns(("NODE", "ROLE", "VIPS", "FENCE DEVICES", "STATE"), map(row, nodes)),
+        columns(("NODE", "ROLE", "VIPS", "FENCE DEVICES", "STATE"), map(row, nodes)),
         _listed("On no node", (f"{name}: {at}" for name, at in placed.items() if at not in nodes)),
         _listed("Waiting for", found["waits_for"]),
         _listed("Failed actions", found["failures"]),
@@ -60,7 +60,7 @@ def history(rows: Sequence[Row], days: float, unread: Mapping[str, str], width: 
 
 def _history_lines(rows: Sequence[Row], width: int) -> Iterator[str]:
     """Yield the table with its causes wrapped: in a column where there is room for one, else below their rows."""
-    head, *lines = _columns(
+    head, *lines = columns(
         ("WHEN", "DATABASE", "DOWNTIME", "FENCED"), (row[:-1] for row in rows)
     ).splitlines()
     margin = max(map(len, (head, *lines))) + 2
@@ -78,7 +78,7 @@ def _history_lines(rows: Sequence[Row], width: int) -> Iterator[str]:
 
 def backups(found: Mapping[str, Any], rows: Mapping[str, Row]) -> str:
     """Return the result of ``hadb.backup``; ``rows`` has size, server and origin by name."""
-    table = _columns(("BACKUP", "SIZE", "SERVER", "ORIGIN"), ((name, *rows[name]) for name in sorted(rows)))
+    table = columns(("BACKUP", "SIZE", "SERVER", "ORIGIN"), ((name, *rows[name]) for name in sorted(rows)))
     return _parts(
         found.get("result", ""),
         _listed("Rehearsal", filter(None, [found.get("rehearsal")])),
@@ -89,7 +89,8 @@ def backups(found: Mapping[str, Any], rows: Mapping[str, Row]) -> str:
     )
 
 
-def _columns(heads: Row, rows: Iterable[Row]) -> str:
+def columns(heads: Row, rows: Iterable[Row]) -> str:
+    """Return a table with its heads; nothing without a row."""
     lines = [heads, *rows]
     widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
     padded = ("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from hadb_core import notices
-from hadb_core.past import outages, signs
+from hadb_core.past import outages, signs, waits
 from hadb_core.past.outages import Event, Outage
 from hadb_core.past.signs import Said, Sign
 
@@ -30,11 +30,12 @@ class Incident(NamedTuple):
     outages: list[Outage]
     fenced: list[str]
     said: list[Said]
+    waited: waits.Waited | None = None
 
     @property
     def counts(self) -> bool:
-        """Whether the database was away or a node was switched off."""
-        return bool(self.outages or self.fenced)
+        """Whether the database was away, a node was switched off, or clients waited."""
+        return bool(self.outages or self.fenced or self.waited)
 
 
 def incidents(said: Iterable[Said]) -> list[Incident]:
@@ -61,7 +62,7 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     groups = _with_what_followed(groups, known, away)
     # An outage that is dated back may begin during the lines of the one before: the last claim counts.
     owner = {one: number for number, group in enumerate(groups) for one in _outages_of(group, away)}
-    return [
+    failures = [
         _incident(
             group,
             [known[line] for line in group if line in known],
@@ -70,11 +71,14 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
         )
         for number, group in enumerate(groups)
     ]
+    waited = (Incident(one.at, one.cause, [], [], one.said, one) for one in waits.episodes(every))
+    return sorted((*failures, *waited), key=lambda one: one.at)
 
 
 def line(one: Incident) -> str:
     """Return an incident for a person, by this machine's clock."""
     became = [*(outages.way(away) for away in one.outages), *(f"{node} fenced" for node in one.fenced)]
+    became += [f"clients waited {one.waited.length} on {one.waited.node}"] if one.waited else []
     return f"{_clock(one.at)} {', '.join(became)}{': ' if became else ''}{one.cause}"
 
 
@@ -83,6 +87,8 @@ def row(one: Incident) -> tuple[str, ...]:
     ways = [outages.way(away._replace(seconds=None, troubles=())) for away in one.outages]
     cause = "; ".join((one.cause, *(trouble for away in one.outages for trouble in away.troubles)))
     lengths = [outages.length(away) or "unknown" for away in one.outages]
+    if one.waited:
+        ways, lengths = [f"clients waited on {one.waited.node}"], [one.waited.length]
     return (_clock(one.at), *(", ".join(cell) or "-" for cell in (ways, lengths, one.fenced)), cause)
 
 

@@ -12,6 +12,7 @@ from hadb_core.resources import FILESYSTEM, SERVER
 
 HADB = "hadb"
 """Under this name hadb notes its own commands."""
+MONITOR = "hadb-monitor"
 
 
 class Said(NamedTuple):
@@ -93,8 +94,8 @@ _RULES = (
      "{node} had no memory left, so its kernel killed the server"),
     # The next attempt finds the node off, though it had power when it failed.
     ("pacemaker-fenced", r"fence_hadb: (BMC \S+ took the command 'power off'.+?)(?: \]|$)", "fencing had failed: {1}"),
-    ("hadb-monitor", LACKED, "{1} had lacked its LUNs for {2} s, and reset itself because its Pacemaker did not act"),
-    ("hadb-monitor", r"^the system disk of (\S+) hangs, and its server",
+    (MONITOR, LACKED, "{1} had lacked its LUNs for {2} s, and reset itself because its Pacemaker did not act"),
+    (MONITOR, r"^the system disk of (\S+) hangs, and its server",
      "the system disk of {1} hung and held up its server, so it reset itself"),
     ("fence_hadb", r"(\S+) was off already", "{1} had no power"),
     ("fence_hadb", r"(\S+) was on and did not answer a ping",
@@ -137,6 +138,7 @@ _RULES = (
       for number in range(1, 32)),
     (r"server\(\S+\)", rf"{_ENDED}(\d+)", "the server on {node} exited with status {1}"),
     ("pacemaker-attrd", f"{OUTAGE}network-lost", "{1} had lost the client network"),
+    (MONITOR, r"^\[commits-stalled\] .* so far: commits are stalled: (.+)", "commits stalled on {node}: {1}"),
     ("pacemaker-attrd", f"{OUTAGE}commits-stalled", "commits stalled on {1}, as under a global read lock"),
     ("pacemaker-attrd", f"{OUTAGE}server-silent", "the server on {1} did not answer"),
     ("kernel", BOOT, "{node} had crashed or lost its power: it started without having been shut down"),
@@ -157,11 +159,9 @@ _RULES = (
      "somebody moved, stopped or restarted the database"),
     # Its peer notes that, since the node's own journal is on that disk.
     ("pacemaker-attrd", r"Setting hadb-peer-stall\[\S+\].* -> .*(the system disk of \S+ (?:hangs|takes no writes))", "{1}"),
-    # Clients fail while no resource does: the server keeps one connection for the agent. These two explain no move.
+    # Clients fail while no resource does. This explains no move.
     ("pacemaker-attrd", rf"{_FINDING}\[vip-conflict\] (another host \S+) answers for the VIP ([^;\s]+)",
      "{2} answered for the VIP {3}, so clients may have reached it instead of {1}"),
-    ("pacemaker-attrd", rf"{_FINDING}\[connections-full\] all (\d+)",
-     "all {2} connections of the server on {1} were in use: new clients got 'Too many connections'"),
     # At a limit of its own, or of its disk.
     (_SERVER_LOG, r"(The table '[^']*' is full)", "the server on {node} refused a write: {1}"),
 )  # fmt: skip
@@ -169,7 +169,7 @@ _COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, c
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
             "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", "fence_hadb_sbd", f"server({SERVER})",
-            f"filesystem({FILESYSTEM})", "hadb-monitor", HADB)  # fmt: skip
+            f"filesystem({FILESYSTEM})", MONITOR, HADB)  # fmt: skip
 """Whose lines in the journal count."""
 WORDS = "|".join(f"(?:{text})" for speaker, text, _ in _RULES if speaker != _SERVER_LOG)
 """What journalctl is to look for in them: the rest of a journal is not even sent."""

@@ -1,0 +1,62 @@
+"""Whether the server's clients wait: for a commit, a lock or a connection."""
+
+from __future__ import annotations
+
+import functools
+import math
+from collections.abc import Callable
+
+from hadb_core.database.db_blockers import Activity
+from hadb_core.database.db_processes import Process
+from hadb_core.effects import db_activity
+from hadb_core.monitor import waits
+from hadb_core.monitor.commits import Commits, Sample
+from hadb_core.monitor.waits import Episode
+
+_NOTHING = Activity(0, {}, {}, ())
+
+
+class WaitingClients:
+    """Asks no more than the answer before leaves open: counters, then the process list, then the locks."""
+
+    def __init__(self, ask: db_activity.Ask) -> None:
+        self.commits = Commits()
+        self.seconds: list[int] = []
+        """For each session that waits for a lock, how long its statement has been running."""
+        self._ask, self._waits = ask, waits.Waits()
+        self._of_locks: list[Episode] = []
+        self._full: Episode | None = None
+        self._looked_at = -math.inf
+        self._was_stalled = False
+
+    def look(self, now: float, sample: Sample) -> list[Episode]:
+        """Take one look, and return for what clients have been waiting."""
+        listed = functools.cache(lambda: db_activity.processes(self._ask))
+        stall = self.commits.look(
+            now, sample, listed().values() if self.commits.needs_processes(sample) else ()
+        )
+        is_due = now - self._looked_at >= waits.INTERVAL or bool(stall) != self._was_stalled
+        if is_due:
+            may_wait = sample.running > 1 and any(one.seconds and one.statement for one in listed().values())
+            needs_locks = may_wait or self._waits.is_following
+            activity = db_activity.read(self._ask, sample.version, listed()) if needs_locks else _NOTHING
+            self._of_locks = self._waits.look(now, activity, bool(stall))
+            self.seconds = [wait.process.seconds for wait in activity.waits]
+            self._looked_at, self._was_stalled = now, bool(stall)
+        found = [*self._of_locks, *self._of_connections(now, sample, listed, is_due)]
+        is_named = any(one.finding.code == "commits-stalled" for one in found)
+        return [Episode(stall, self.commits.unblocked_at, now), *found] if stall and not is_named else found
+
+    def _of_connections(
+        self, now: float, sample: Sample, listed: Callable[[], dict[int, Process]], is_due: bool
+    ) -> list[Episode]:
+        if sample.connections < sample.max_connections:
+            self._full = None
+            return []
+        if is_due or not self._full:
+            new = waits.connections_full(
+                sample.max_connections, listed().values(), "MariaDB" in sample.version
+            )
+            if not self._full or new.remedy != self._full.finding.remedy:
+                self._full = Episode(new, self._full.first if self._full else now, now)
+        return [self._full._replace(last=now)]
