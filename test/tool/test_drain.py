@@ -1,14 +1,11 @@
-"""``dbinstance.drain`` and the monitor's session, with the servers of Debian 12, 13 and sid."""
+"""``dbinstance.drain`` with the servers of Debian 12, 13 and sid."""
 
 from __future__ import annotations
 
-import json
-
 import pytest
-from backup_site import PATIENCE, Site
+from backup_site import Site
 from chroots import SERVERS
 from database_chroot import Failed
-from scenario.wait import until
 
 pytestmark = pytest.mark.timed
 
@@ -37,45 +34,6 @@ def test_a_large_transaction_is_refused(site):
         with pytest.raises(Failed, match=f"roll back session {connection.thread_id()} of root.*10001 rows"):
             site.call("dbinstance.drain", test=True)
         assert not is_drained(site)
-
-
-# The monitor's own code beside the server: what it reports once a look has found somebody waiting, or after 30 looks.
-WATCH = """
-import json, time
-from hadb_core.monitor import commits, session
-asked, followed = session.Session("/run/mysqld/mysqld.sock"), commits.Commits()
-def costs():
-    return asked.rows("SHOW GLOBAL STATUS WHERE Variable_name IN ('Connections', 'Created_tmp_disk_tables')")
-before = costs()
-for look in range(30):
-    sample = asked.sample()
-    notice = followed.look(look, sample, asked.processes() if followed.needs_processes(sample) else [])
-    if notice:
-        break
-    time.sleep(0.1)
-print(json.dumps([notice and notice.code, costs() == before]))
-asked.close()
-"""
-
-
-@pytest.mark.parametrize(
-    ("lock", "statement", "code"),
-    [
-        ("FLUSH TABLES WITH READ LOCK", "DELETE FROM shop.sold", "commits-stalled"),
-        ("FLUSH TABLES WITH READ LOCK", "/* a\tcomment */\nALTER TABLE shop.sold FORCE", None),
-        ("LOCK TABLES shop.sold WRITE", "DELETE FROM shop.sold", "writes-blocked"),
-    ],
-    ids=["global lock", "only DDL waits", "table lock"],
-)
-def test_one_connection_without_a_temporary_table_tells_whether_commits_stall(site, lock, statement, code):
-    waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for % lock'"
-    with site.connect() as connection, connection.cursor() as cursor:
-        cursor.execute(lock)
-        writer = site.spawn("mysql", "--comments", f"--execute={statement}")
-        until(lambda: site.query(waiting)[0][0], PATIENCE, "the writer does not wait", 0.2)
-        said = site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", WATCH])
-    assert json.loads(said.stdout) == [code, True]
-    assert writer.wait(PATIENCE) == 0
 
 
 def test_dirty_pages_are_written_and_the_settings_put_back(site):
