@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-from backup_site import PATIENCE, Site
+from backup_site import Site
 from chroots import EACH_SERVER
 from database_chroot import ENVIRONMENT
 from scenario.wait import until
@@ -19,6 +19,7 @@ from hadb_core.orch import activity_screen
 
 SECRET = "correct horse"
 WRITE = f"UPDATE sold SET note = '{SECRET}' WHERE id = 1"
+PATIENCE = 30
 LOOKS = 4  # until waits are reported
 
 
@@ -91,7 +92,8 @@ class Scene:
 @pytest.fixture(params=EACH_SERVER)
 def scene(request, tmp_path, templates):
     site = Site(request.param, tmp_path)
-    with contextlib.closing(site), contextlib.ExitStack() as stack:
+    # The server ends first: a client that waits cannot be closed.
+    with contextlib.ExitStack() as stack, contextlib.closing(site):
         yield Scene(site.build(templates(request.param), max_connections=40), stack)
 
 
@@ -151,7 +153,7 @@ def test_a_flush_behind_a_long_query_names_the_query(scene):
     (query,) = scene.waiting("SELECT SLEEP(600) FROM sold")
     with scene.site.connect() as flusher:
         sent = [scene._pool.submit(flusher.cursor().execute, "FLUSH TABLES shop.sold")]
-        sent += scene.waiting("SELECT 1 FROM beats WHERE SLEEP(600)")[:0] + scene.waiting(WRITE)
+        sent += scene.waiting(WRITE)
         # The looks are faster than the server's clock.
         screen = scene.screen()
         assert "(running SELECT" in screen and screen.count("`KILL") == 1

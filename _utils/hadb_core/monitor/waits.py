@@ -51,7 +51,8 @@ class Waits:
     """
 
     _culprits: dict[int, _Culprit] = field(default_factory=dict)
-    _waiting_since: dict[int, float] = field(default_factory=dict)
+    # By session: when its statement began, by the server, and when it was first seen to wait.
+    _waiting: dict[int, tuple[float, float]] = field(default_factory=dict)
     _told: dict[str, tuple[Sequence[Blocker], Episode]] = field(default_factory=dict)
 
     @property
@@ -83,15 +84,15 @@ class Waits:
         return [episode for _, episode in self._told.values()]
 
     def _follow_waiting(self, now: float, activity: Activity) -> None:
-        before, self._waiting_since = self._waiting_since, {}
+        before, self._waiting = self._waiting, {}
         for process in (wait.process for wait in activity.waits):
-            since = before.get(process.session, now)
-            is_same_statement = process.seconds + 2 >= now - since
-            self._waiting_since[process.session] = since if is_same_statement else now
+            began = activity.at - process.seconds
+            known = before.get(process.session, (began, now))
+            self._waiting[process.session] = known if began - known[0] < INTERVAL / 2 else (began, now)
 
     def _culprit(self, now: float, blocker: Blocker) -> _Culprit:
         """Count the longer of two times: that of one waiting statement, and that of all behind one transaction."""
-        first = min(self._waiting_since[wait.process.session] for _, wait in blocker.waits)
+        first = min(self._waiting[wait.process.session][1] for _, wait in blocker.waits)
         before = self._culprits.get(blocker.session)
         if not before or not _is_same_transaction(before.blocker, blocker.transaction):
             return _Culprit(blocker, now - first, first, now)

@@ -24,7 +24,7 @@ _PAUSE = 0.05  # s between two logins
 def activity(host: Host) -> db_overview.Overview:
     """Return sessions, commit time and largest tables, as far as they can be read within some seconds."""
     document = host.document()
-    database, mount_point = document["database"], document["filesystem"]["mount_point"]
+    database, mount_point = document["database"], document["storage"]["filesystem"]["mount_point"]
     if not places.mounted(mount_point):
         raise Refused("the database is not on this node", "`salt-run hadb.activity` asks the one that has it")
     return _gathered(
