@@ -23,6 +23,12 @@ def name(pid: int) -> str:
     return "" if "\nState:\tZ" in status else status.partition("\n")[0].removeprefix("Name:\t")
 
 
+def io_counters(thread: Path) -> dict[str, int]:
+    """Return what a thread has read and written, given its directory in /proc. Raises OSError if it has ended."""
+    lines = (thread / "io").read_text(encoding="ascii").splitlines()
+    return {name: int(value) for name, value in (line.split(": ") for line in lines)}
+
+
 def naming(path: str) -> list[int]:
     """Return the other processes of this system, not of a container on it, with a path in their arguments."""
     pids = [int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit()]

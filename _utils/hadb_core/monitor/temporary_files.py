@@ -12,7 +12,6 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from hadb_core import files
 from hadb_core.effects import processes
 from hadb_core.effects.db_session import DbSession
 from hadb_core.errors import HadbError
@@ -90,8 +89,7 @@ class TemporaryFiles:
                     sizes[found.st_ino] = found.st_blocks * 512
         for thread in (process / "task").iterdir():
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                counters = dict(line.split(": ") for line in files.text(thread / "io").splitlines())
-                written[thread.name] = int(counters["wchar"])
+                written[thread.name] = processes.io_counters(thread)["wchar"]
         return Usage(sum(sizes.values()), written)
 
     def _end_session(self, threads: list[str], temporary: int, free: int) -> None:
