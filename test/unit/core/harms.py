@@ -413,7 +413,7 @@ HARMS = (
     Harm("relay-silent", "not signed with the Corosync key", later=unsigned_relay),
     Harm("server-silent", "does not answer", later=lambda host: setattr(host, "server_answers", False)),
     *map(of_server, ("commits-stalled", "writes-blocked", "connections-full", "overloaded", "read-only")),
-    *map(of_server, ("server-refuses", "upgrade-due", "off-volume")),
+    *map(of_server, ("server-refuses", "upgrade-due", "off-volume", "rows-blocked", "disk-slow")),
     Harm("volume-full", "is full, so writes have stopped", fill_volume),
     of_scheduler("standby", "in standby", setting("configuration/nodes/*[@uname='db2']", "standby", "on")),
     of_scheduler("maintenance", "in maintenance", setting("configuration/nodes/*[@uname='db2']", "maintenance", "on")),

@@ -73,7 +73,7 @@ def test_a_long_recovery_is_no_calm() -> None:
     assert [told(one) for one in known] == ["db2 -> db1, 890 s: db2 had no power"]
 
 
-FULL = "[connections-full] all 12 connections are in use; `SHOW PROCESSLIST` on the active node shows who holds them"
+FULL = "[connections-full] all 12 connections are in use; `salt-run hadb.activity` shows more"
 RIVAL = "[vip-conflict] another host (52:54:00:00:02:00) answers for the VIP 10.20.0.50; remove the address from that host"
 
 
@@ -87,7 +87,9 @@ RIVAL = "[vip-conflict] another host (52:54:00:00:02:00) answers for the VIP 10.
          "db2 had lost every path to a LUN, or its storage stalled"),
         ("pacemaker-attrd", " notice: Setting hadb-fitness[db2] in instance_attributes: (unset) -> fit", None),
         ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: ok -> {FULL}",
-         "all 12 connections of the server on db2 were in use: new clients got 'Too many connections'"),
+         None),
+        ("hadb-monitor", "[commits-stalled] 7 s ago clients began to wait, for 7 s so far: commits are stalled: session 9 holds",
+         "commits stalled on db1: session 9 holds"),
         ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: {FULL} -> ok", None),
         ("pacemaker-attrd", f" notice: Setting hadb-service[db2] in instance_attributes: {FULL} -> {FULL} {RIVAL}",
          "another host (52:54:00:00:02:00) answered for the VIP 10.20.0.50, so clients may have reached it instead of db2"),
