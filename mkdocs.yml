@@ -37,6 +37,7 @@ nav:
       - Monitoring: docs/howto/monitoring.md
       - Switchover: docs/howto/switchover.md
       - Work by hand: docs/howto/by-hand.md
+      - Waiting clients: docs/howto/slow.md
       - Support case: docs/howto/support-case.md
   - Backups:
       - Back up and restore: docs/howto/backup.md

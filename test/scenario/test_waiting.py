@@ -102,7 +102,9 @@ def on_call(cloud):
 
 def test_a_forgotten_transaction_that_holds_up_heartbeats(on_call):
     on_call.client("BEGIN", "SELECT * FROM instances")
-    holder = on_call.client("BEGIN", "UPDATE services SET disabled_reason = 'private' WHERE topic = 'compute'")
+    holder = on_call.client(
+        "BEGIN", "UPDATE services SET disabled_reason = 'private' WHERE topic = 'compute'"
+    )
     found, named = on_call.told("rows-blocked"), f"session {holder.thread_id()} of nova@"
     assert found["found"].count(named) == 1 and "holds rows of nova.services" in found["found"]
     why = on_call.follow(found)
@@ -177,6 +179,8 @@ def test_a_busy_cloud_with_backups_and_migrations_raises_no_finding(cloud, on_ca
         assert "error" not in beside.result(), beside.result()
         stays_well(1)
     print(f"{time.monotonic() - began:.0f} s, {len(load.boots)} boots, {len(load.answers)} requests")
-    changes = f"journalctl --since=@{since} --identifier=pacemaker-attrd --grep='Setting hadb-(service|backup)'"
+    changes = (
+        f"journalctl --since=@{since} --identifier=pacemaker-attrd --grep='Setting hadb-(service|backup)'"
+    )
     assert lab.ask(on_call.active, f"{changes} --quiet", check=False).stdout == ""
     assert (lab.runner("history"), load.failed) == (history, [])

@@ -35,14 +35,21 @@ class Scene:
             "GRANT ALL ON shop.* TO nova@'127.0.0.1'",
         )
         self.root = stack.enter_context(site.connect()).cursor()
-        argv = site._argv(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "/mnt/test/tool/waits_watcher.py"])
+        argv = site._argv(
+            ["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "/mnt/test/tool/waits_watcher.py"]
+        )
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         self._monitor = stack.enter_context(subprocess.Popen(argv, env=ENVIRONMENT, text=True, **pipes))
         assert self.look() == {}
 
     def client(self, *statements):
         connection = pymysql.connect(
-            host="127.0.0.1", port=self.site.port, user="nova", database="shop", autocommit=True, ssl_disabled=True
+            host="127.0.0.1",
+            port=self.site.port,
+            user="nova",
+            database="shop",
+            autocommit=True,
+            ssl_disabled=True,
         )
         self._stack.callback(connection._force_close)
         for statement in statements:
@@ -123,7 +130,9 @@ def test_behind_a_waiting_alter_the_transaction_is_named_that_it_waits_for(scene
     sent += scene.waiting(WRITE, 3) + scene.waiting("SELECT * FROM shop.sold", 2)
     found, remedy = scene.finding("writes-blocked")
     assert found.startswith(f"session {holder} of ") and f"`KILL {holder}`" in remedy
-    assert "holds a lock on shop.sold, and has held up 6 of nova@127.0.0.1, behind the ALTER of session" in found
+    assert (
+        "holds a lock on shop.sold, and has held up 6 of nova@127.0.0.1, behind the ALTER of session" in found
+    )
     assert "ALTER TABLE `sold` ADD c INT" in scene.screen()
     scene.remedy(remedy, sent)
 
@@ -131,7 +140,9 @@ def test_behind_a_waiting_alter_the_transaction_is_named_that_it_waits_for(scene
 def test_a_chain_through_a_row_and_a_table_has_one_head(scene):
     holder = scene.client("LOCK TABLES beats WRITE").thread_id()
     between = scene.client("BEGIN", WRITE)
-    sent = [scene._pool.submit(lambda: [between.cursor().execute(one) for one in ("DELETE FROM beats", "COMMIT")])]
+    sent = [
+        scene._pool.submit(lambda: [between.cursor().execute(one) for one in ("DELETE FROM beats", "COMMIT")])
+    ]
     sent += scene.waiting(WRITE, 2)
     found, remedy = scene.look(LOOKS)["writes-blocked"]
     assert found.startswith(f"session {holder} of ") and "held up 3 of" in found
@@ -176,7 +187,9 @@ def test_at_the_limit_of_connections_the_client_is_named_and_the_command_works(s
 
 def test_the_looks_need_no_new_connection_and_no_temporary_table_on_disk(scene):
     def costs():
-        scene.root.execute("SHOW GLOBAL STATUS WHERE Variable_name IN ('Connections', 'Created_tmp_disk_tables')")
+        scene.root.execute(
+            "SHOW GLOBAL STATUS WHERE Variable_name IN ('Connections', 'Created_tmp_disk_tables')"
+        )
         return scene.root.fetchall()
 
     holder = scene.client("BEGIN", WRITE)

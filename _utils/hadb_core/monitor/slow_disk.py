@@ -19,7 +19,9 @@ from hadb_core.monitor.waits import PATIENCE, Episode
 _INTERVAL = 5  # s
 _SLOW = 0.5  # s for one commit; a SAN needs a few milliseconds
 _NOTABLE = 1 << 20  # bytes a second
-_PATHS = "look at `multipath -ll` and the array. If only this node's paths are slow: `salt-run hadb.switchover`"
+_PATHS = (
+    "look at `multipath -ll` and the array. If only this node's paths are slow: `salt-run hadb.switchover`"
+)
 
 
 class SlowDisk:
@@ -73,8 +75,12 @@ class SlowDisk:
         name = processes.name(pid)
         found += f". On this node {name} (process {pid}) writes most, {space.amount(gain / within)} a second"
         if name in db_server.NAMES:
-            return finding("disk-slow", found, f"`salt-run hadb.activity` shows who changes many rows. Else {_PATHS}")
-        return finding("disk-slow", found, f"if that goes to the same array, end it: `kill {pid}`. Else {_PATHS}")
+            return finding(
+                "disk-slow", found, f"`salt-run hadb.activity` shows who changes many rows. Else {_PATHS}"
+            )
+        return finding(
+            "disk-slow", found, f"if that goes to the same array, end it: `kill {pid}`. Else {_PATHS}"
+        )
 
 
 def _bytes_written() -> dict[tuple[int, str], int]:

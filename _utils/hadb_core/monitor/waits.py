@@ -99,18 +99,18 @@ class Waits:
         seconds = max(now - first, before.seconds + min(now - before.last, INTERVAL))
         return _Culprit(blocker, seconds, min(first, before.first), now)
 
-    def _episode(self, code: str, culprits: Sequence[_Culprit]) -> tuple[Sequence[Blocker], Episode]:
+    def _episode(self, wait_code: str, culprits: Sequence[_Culprit]) -> tuple[Sequence[Blocker], Episode]:
         """Keep the words while they hold: each change of a finding is a message to the cluster, and in two journals."""
         blockers = [one.blocker for one in culprits]
         first, last = min(one.first for one in culprits), max(one.last for one in culprits)
-        if code in self._told and not _is_news(blockers, self._told[code][0]):
-            return self._told[code][0], self._told[code][1]._replace(last=last)
+        if wait_code in self._told and not _is_news(blockers, self._told[wait_code][0]):
+            return self._told[wait_code][0], self._told[wait_code][1]._replace(last=last)
         found = db_blockers.told(blockers[0])
         found += f". {len(blockers) - 1} more hold others up" if len(blockers) > 1 else ""
-        found = f"commits are stalled: {found}" if code == "commits-stalled" else found
+        found = f"commits are stalled: {found}" if wait_code == "commits-stalled" else found
         remedy = f"{db_blockers.ending(blockers[:_MOST_KILLS])}. {_MORE}"
         details = [line for one in blockers[:_MOST_DETAILS] for line in db_blockers.chain(one, _MOST_DETAILS)]
-        return blockers, Episode(finding(code, found, remedy), first, last, details)
+        return blockers, Episode(finding(wait_code, found, remedy), first, last, details)
 
 
 def _counts(blocker: Blocker) -> bool:

@@ -31,6 +31,7 @@ CONTENT = (
     Call("dbcontent.grants", ACTIVE, {}, lambda a, k: a["glance@%"] == {"glance": ["ALL PRIVILEGES"]}),
     Call("dbinstance.ping", ACTIVE, lambda k: {"datadir": k.lab.datadir}, lambda a, k: a is True),
     Call("dbinstance.health", ACTIVE, {}, lambda a, k: a["ok"] and not a["upgrade_due"] and "MariaDB" in a["version"]),
+    Call("dbinstance.activity", ACTIVE, {}, lambda a, k: a["sessions"]["blockers"] == [] and a["commit_seconds"] > 0),
     Call("dbinstance.durability", ACTIVE, {}, lambda a, k: a["safe"] and a["faults"] == []),
     Call("dbinstance.drain", ACTIVE, {}, lambda a, k: a is None),
     Call("dbinstance.upgrade", ACTIVE, {}, lambda a, k: a is False),

@@ -125,6 +125,7 @@ RUNNER = (
     Runner("hadb.verify", MASTER, {}, lambda a, k: all(key == "findings" or one == "proven" or is_lone_level(one) for key, one in a.items())),
     Runner("hadb.pending", MASTER, {}, lambda a, k: a == {"waiting": {}}),
     Runner("hadb.accounts", MASTER, {}, lambda a, k: a["would change"] == "nothing" and "nova@%" in a["accounts"]["pillar"]),
+    Runner("hadb.activity", MASTER, {}, lambda a, k: a["node"] == k.active and a["tables"] and "unread" not in a),
     Runner("hadb.rotate", MASTER, {}, lambda a, k: a["result"] == "the pillar replaces no password"),
     Runner("hadb.rotate", MASTER, {"key": True}, lambda a, k: a["result"] == "Corosync has a new key, and all checks pass"),
     # There and back: what comes after relies on who is active.

@@ -51,7 +51,7 @@ READS = {
     "pacemaker.adoption": {"goes": ["group g"], "under_way": False, "remarks": []},
     "hadb.adoption": {"refused": [], "changed": [], "kept": ["mount /dbmnt: xfs"], "mounted": ["/dbmnt"]},
 }
-ONLY_READS = ("hadb.", "dbinstance.pending", "dbbackup.catalog")
+ONLY_READS = ("hadb.", "dbinstance.activity", "dbinstance.pending", "dbbackup.catalog")
 
 
 class Changed(BaseException):

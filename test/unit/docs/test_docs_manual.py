@@ -37,7 +37,7 @@ COMPUTED = {
     "hold.code": {"standby", "maintenance", "held"},
     "one.code": {one.code for one in (*timeouts.OF_SBD, *timeouts.OF_VOLUME)},
     "kind": {"user", "group"},
-    "self._waiting": {"commits-stalled", "writes-blocked"},
+    "wait_code": {"commits-stalled", "rows-blocked", "writes-blocked"},
     **{name: set() for name in ("code", "step", "one['code']", "parts[1]", "parts[2]")},
 }
 HASH = re.compile(r"(?<![\w:.-])(?!ed25519)(?=\w*\d)(?=\w*[a-f])(?:[0-9a-f]{7}|[0-9a-f]{40})(?![\w-])")
