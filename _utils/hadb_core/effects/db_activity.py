@@ -25,8 +25,8 @@ _MARIADB_ROWS = "SELECT lock_id, lock_trx_id, lock_table FROM information_schema
 _MYSQL_ROWS = """SELECT DISTINCT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID
 FROM performance_schema.data_lock_waits WHERE BLOCKING_ENGINE_LOCK_ID NOT IN
   (SELECT trx_requested_lock_id FROM information_schema.INNODB_TRX WHERE trx_requested_lock_id IS NOT NULL)"""
-_MARIADB_LISTS_TABLES = """SELECT 1 FROM information_schema.PLUGINS
-WHERE PLUGIN_NAME = 'METADATA_LOCK_INFO' AND PLUGIN_STATUS = 'ACTIVE'"""
+# Not PLUGINS, which needs a temporary table on the volume. That may be full.
+_MARIADB_LISTS_TABLES = "SHOW TABLES FROM information_schema LIKE 'METADATA_LOCK_INFO'"
 _MARIADB_TABLES = """SELECT THREAD_ID, CONCAT_WS('.', TABLE_SCHEMA, NULLIF(TABLE_NAME, '')), LOCK_MODE, 1
 FROM information_schema.METADATA_LOCK_INFO WHERE LOCK_TYPE != 'User lock'"""
 # Each schema change holds the backup lock, which stops only schema changes. It is not the lock that stops commits.
