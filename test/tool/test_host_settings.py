@@ -100,7 +100,7 @@ import os
 from hadb_core.effects.db_session import DbSession
 from hadb_core.monitor.logs import Logs
 
-session, logs = DbSession("/run/mysqld/mysqld.sock"), Logs("")
+session, logs = DbSession("/run/mysqld/mysqld.sock"), Logs("/etc/hadb/my.cnf")
 session.rows("SET GLOBAL slow_query_log_file = 'slow.log', GLOBAL slow_query_log = 1, GLOBAL long_query_time = 0")
 session.close()
 logs.rotate(session)

@@ -129,7 +129,9 @@ def grow_steadily(host):
     """For five days, by a fifth of what is free now each day."""
     now, (_, used, free) = time.time(), shutil.disk_usage(host.home)
     grown = {now - hours * space.HOUR: used - free * hours // 120 for hours in range(120, 0, -1)}
-    record = [space.Sample(at, size, used + free - size, 0, {"tables": size}, {}) for at, size in grown.items()]
+    record = [
+        space.Sample(at, size, used + free - size, 0, {"tables": size}, {}) for at, size in grown.items()
+    ]
     sizes.record(host.home / "dbmnt" / sizes.OF_VOLUME, record)
 
 

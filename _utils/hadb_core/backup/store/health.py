@@ -94,7 +94,7 @@ class Health:
 
 
 def faults(health: Health, directory: str, now: float) -> list[Finding]:
-    """Return what the status reports. A failed rehearsal and a forecast may last for days, so they hide no other fault."""
+    """Return what the status reports. A failed rehearsal or a forecast lasts for days, so it hides no other fault."""
     found = (
         verdict(health, directory, now),
         of_rehearsal(health.rehearsal, health.rehearsal_file),
