@@ -141,7 +141,8 @@ def test_a_disk_that_another_writer_saturates(on_call):
     _THROTTLE.write_text(f"{device} {8 << 20}")
     try:
         write = f"open(os.open('{lab.mount}', os.O_TMPFILE | os.O_WRONLY | os.O_DIRECT), 'wb', 0)"
-        hog = f"import mmap, os\nfile, block = {write}, mmap.mmap(-1, 8 << 20)\nwhile True: os.pwrite(file.fileno(), block, 0)"
+        again = "while True: os.pwrite(file.fileno(), block, 0)"
+        hog = f"import mmap, os\nfile, block = {write}, mmap.mmap(-1, 8 << 20)\n{again}"
         lab.ask(active, f"systemd-run --unit=hog --collect python3 -c {shlex.quote(hog)}")
         pid = lab.ask(active, "systemctl show --value --property=MainPID hog").stdout.strip()
         found = on_call.told("disk-slow")

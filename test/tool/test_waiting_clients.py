@@ -1,4 +1,4 @@
-"""Who the monitor and ``dbinstance.activity`` name when clients wait on a real server, and that their remedy ends it."""
+"""Who the monitor and ``dbinstance.activity`` name when clients wait on a real server, and what ends that."""
 
 from __future__ import annotations
 

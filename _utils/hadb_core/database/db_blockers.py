@@ -152,7 +152,8 @@ def ending(found: Sequence[Blocker]) -> str:
         one for one in found if one.process and not (one.transaction and one.transaction.is_rolling_back)
     ]
     if alive:
-        return f"{killing(one.session for one in alive)} on the active node ends that, and rolls back what is not committed"
+        kills = killing(one.session for one in alive)
+        return f"{kills} on the active node ends that, and rolls back what is not committed"
     if any(one.transaction and one.transaction.is_rolling_back for one in found):
         return "wait for the rollback, which a restart would only begin anew"
     if any(one.session == NO_SESSION for one in found):

@@ -9,14 +9,14 @@ from typing import NamedTuple
 from hadb_core import notices
 from hadb_core.past.signs import MONITOR, Said
 
-# Seconds within which the same finding again is the same episode: a pool at its limit has a free connection now and then.
+# Seconds within which a finding that returns is one episode: a pool at its limit has a free connection now and then.
 _SAME = 60
 # That is an outage, and told as one.
 _STALLED = "commits-stalled"
 
 
 class Waited(NamedTuple):
-    """Clients waited from ``at`` to ``until``, and longer unless it ``is_over``: they still do, or the monitor ended."""
+    """Clients waited from ``at`` to ``until``, and longer unless it ``is_over``: they still do, or the node ended."""
 
     at: float
     until: float
