@@ -27,7 +27,7 @@ class Scene:
     """A server, the monitor's code beside it, and clients of the account ``nova``."""
 
     def __init__(self, site, stack):
-        self.site, self._stack, self._pool = site, stack, ThreadPoolExecutor(100)
+        self.site, self._stack, self._pool = site, stack, ThreadPoolExecutor(300)
         site.insert(1, 2)
         site.query(
             "CREATE TABLE shop.beats (id INT AUTO_INCREMENT PRIMARY KEY)",
@@ -126,14 +126,38 @@ def test_a_forgotten_transaction_is_named_and_not_the_writers_in_line_or_a_bysta
 def test_behind_a_waiting_alter_the_transaction_is_named_that_it_waits_for(scene):
     scene.client("BEGIN", "SELECT * FROM beats")
     holder = scene.client("BEGIN", "SELECT * FROM sold").thread_id()
-    sent = scene.waiting("/* alembic */ ALTER TABLE `sold` ADD c INT")
+    sent = scene.waiting("/* alembic */ ALTER TABLE `sold` ADD beats INT")
     sent += scene.waiting(WRITE, 3) + scene.waiting("SELECT * FROM shop.sold", 2)
     found, remedy = scene.finding("writes-blocked")
     assert found.startswith(f"session {holder} of ") and f"`KILL {holder}`" in remedy
     assert (
         "holds a lock on shop.sold, and has held up 6 of nova@127.0.0.1, behind the ALTER of session" in found
     )
-    assert "ALTER TABLE `sold` ADD c INT" in scene.screen()
+    assert "ALTER TABLE `sold` ADD beats INT" in scene.screen()
+    scene.remedy(remedy, sent)
+
+
+def test_the_holder_of_a_gap_and_that_of_the_row_behind_it_each_have_their_own_line(scene):
+    scene.site.insert(10)
+    of_gap = scene.client(
+        "BEGIN", "SELECT * FROM sold WHERE id = 5 FOR UPDATE", "INSERT INTO beats VALUES ()"
+    )
+    of_row = scene.client("BEGIN", "DELETE FROM sold WHERE id = 10")
+    scene.waiting("INSERT INTO sold (id) VALUES (6)"), scene.waiting("DELETE FROM sold WHERE id = 10", 2)
+    chains = scene.site.call("dbinstance.activity")["sessions"]["blockers"]
+    assert [(one["session"], one["waiting"]) for one in chains] == [
+        (of_row.thread_id(), 2),
+        (of_gap.thread_id(), 1),
+    ]
+
+
+def test_a_crowd_and_a_huge_statement_keep_nobody_from_being_named(scene):
+    scene.root.execute("SET GLOBAL max_connections = 400, GLOBAL max_allowed_packet = 64 << 20")
+    scene.root.execute("SET GLOBAL innodb_lock_wait_timeout = 600")
+    holder = scene.client("BEGIN", WRITE).thread_id()
+    sent = scene.waiting(f"{WRITE} AND '{'x' * (20 << 20)}' != ''") + scene.waiting(WRITE, 250)
+    found, remedy = scene.look(LOOKS)["rows-blocked"]
+    assert found.startswith(f"session {holder} of ") and "held up 251 of" in found
     scene.remedy(remedy, sent)
 
 

@@ -146,6 +146,9 @@ def effective(server: Server) -> dict[str, str | None]:
         if db_settings.REPEATED.fullmatch(name) and chosen.get(name) and said:
             said = "\n".join(dict.fromkeys(f"{chosen[name]}\n{said}".split("\n")))
         chosen[loose + name] = said
+    # It replaces the list of plugins that the lines before it have made.
+    if "plugin_load" in chosen:
+        chosen["plugin_load_add"] = chosen.pop("plugin_load_add")
     connections = int(chosen.get("max_connections", "0") or 0)
     chosen.setdefault("open_files_limit", str(default_file_limit(connections)))
     # A site's innodb_io_capacity_max may be lower.

@@ -112,14 +112,26 @@ def _wanted(process: Process, granted: Mapping[str, Sequence[tuple[int, int]]]) 
         in_database = database == process.database or words.issuperset(re.findall(r"[\w$]+", database))
         return in_database and words.issuperset(re.findall(r"[\w$]+", name))
 
-    if verb in (*DDL, "LOCK", "FLUSH") or process.state in _FOR_A_STATEMENT:
+    keywords = {word.upper() for word in words}
+    if process.state in _FOR_A_STATEMENT:
         strength = _EXCLUSIVE
+    elif upgraded := [on for on, held in granted.items() if on and _may_upgrade(process, held)]:
+        return [(on, _EXCLUSIVE) for on in upgraded]
+    elif verb in ("SELECT", "CREATE") and "SELECT" in keywords:
+        strength = _WRITE if "UPDATE" in keywords else _READ
+    elif verb == "ALTER" and "TABLE" in keywords:
+        strength = _UPGRADABLE
     else:
-        strength = _READ if verb == "SELECT" and "UPDATE" not in words else _WRITE
+        strength = _EXCLUSIVE if verb in (*DDL, "LOCK", "FLUSH") else _WRITE
     # The schema's own lock is held by each schema change in it, and waited for by few.
     is_schema = "schema" in process.state
     objects = [on for on in granted if on != EVERYTHING and ("." not in on) == is_schema]
-    return [(on, strength) for on in objects if is_named(on) or (verb == "FLUSH" and "TABLES" in words)]
+    return [(on, strength) for on in objects if is_named(on) or (verb == "FLUSH" and "TABLES" in keywords)]
+
+
+def _may_upgrade(process: Process, held: Sequence[tuple[int, int]]) -> bool:
+    """Return whether a schema change has the lock that it begins with, and so waits for the one that it ends with."""
+    return process.verb in DDL and any((process.session, one) in held for one in (_UPGRADABLE, _NO_WRITE))
 
 
 def _runs_longer(other: Process | None, than: Process) -> bool:

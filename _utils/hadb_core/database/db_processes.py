@@ -9,18 +9,21 @@ from typing import NamedTuple
 BACKUP_LOCK = "Waiting for backup lock"
 TABLE_LOCK = "Waiting for table metadata lock"
 GLOBAL_LOCKS = (BACKUP_LOCK, "Waiting for global read lock", "Waiting for commit lock")
+# What a client does with rows. Any other statement may wait for a backup while all commits go on.
+WRITES = frozenset({"INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "SELECT", "WITH", "COMMIT", "XA"})
 # The verbs of schema changes and of table maintenance.
 DDL = frozenset({"ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE", "ANALYZE"})
 # The client prints a statement's line breaks and tabs as \n and \t.
 _BEFORE_THE_VERB = re.compile(r"\s+|\\[nt]|/\*M?!\d*|/\*.*?\*/|(?:#|-- ).*?\\n", re.DOTALL)
 _ESCAPED = {"n": "\n", "t": "\t"}
 _SHAPE_LENGTH = 200
+_READ_LENGTH = 1 << 15  # of a statement; Nova's name their tables after some thousand characters
 # What a backslash in a text means depends on the session's sql_mode, so nothing behind one is known to be no value.
 _PART = re.compile(
     r"""(?P<name>`[^`]*`|[^\W\d][\w$]*)
-    |(?P<comment>/\*.*?\*/|(?:\#|--\s)[^\n]*|\s+)
+    |(?P<comment>/\*(?!M?!).*?\*/|(?:\#|--\s)[^\n]*|\s+)
     |(?P<value>(?:'[^'\\]*')+|(?:"[^"\\]*")+|\.?\d[\w.]*)
-    |(?P<rest>(?:['"`]|/\*).*)""",
+    |(?P<rest>(?:['"`]|/\*(?!M?!)).*)""",
     re.VERBOSE | re.DOTALL,
 )
 _LIST = re.compile(r"\?(?: ?, ?\?)+")
@@ -79,7 +82,7 @@ class Process(NamedTuple):
 def of_row(row: Sequence[str]) -> Process:
     """Return a row of ``SHOW FULL PROCESSLIST``, as the client prints it."""
     session, account, host, database, command, seconds, state, statement = (
-        "" if cell == "NULL" else cell for cell in row[:8]
+        "" if cell == "NULL" else cell[:_READ_LENGTH] for cell in row[:8]
     )
     without_port = host.rpartition(":")[0] or host
     return Process(

@@ -18,13 +18,14 @@ Ask: TypeAlias = Callable[[str], Rows]
 # InnoDB tells its times in the system's zone, whatever the session's is.
 _TRANSACTIONS = """SET time_zone = SYSTEM;
 SELECT trx_mysql_thread_id, UNIX_TIMESTAMP(trx_started), trx_rows_locked, trx_rows_modified, trx_state, trx_id,
-  trx_requested_lock_id FROM information_schema.INNODB_TRX ORDER BY trx_started DESC"""
+  trx_requested_lock_id FROM information_schema.INNODB_TRX ORDER BY trx_wait_started, trx_started DESC"""
+# At once after that, InnoDB answers from the same copy. To make one, it holds up all who lock a row.
 # Not INNODB_LOCK_WAITS: n sessions that wait for one row are n * n / 2 of its lines.
-_MARIADB_ROWS = "SELECT lock_id, lock_trx_id, lock_table FROM information_schema.INNODB_LOCKS"
-# Not data_locks, which has a line for each locked row.
-_MYSQL_ROWS = """SELECT DISTINCT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID
-FROM performance_schema.data_lock_waits WHERE BLOCKING_ENGINE_LOCK_ID NOT IN
-  (SELECT trx_requested_lock_id FROM information_schema.INNODB_TRX WHERE trx_requested_lock_id IS NOT NULL)"""
+_MARIADB_ROWS = "SELECT lock_id, lock_trx_id, lock_table, lock_mode FROM information_schema.INNODB_LOCKS"
+# Not data_locks, which has a line for each locked row. Only by its index does this one not take n * n / 2 steps.
+_MYSQL_ROWS = """SELECT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_LOCK_ID
+FROM performance_schema.data_lock_waits WHERE REQUESTING_ENGINE_TRANSACTION_ID = {}"""
+_MOST_ASKED = 25  # transactions of MySQL that wait longest, and as many rows that others wait for
 # Not PLUGINS, which needs a temporary table on the volume. That may be full.
 _MARIADB_LISTS_TABLES = "SHOW TABLES FROM information_schema LIKE 'METADATA_LOCK_INFO'"
 _MARIADB_TABLES = """SELECT THREAD_ID, CONCAT_WS('.', TABLE_SCHEMA, NULLIF(TABLE_NAME, '')), LOCK_MODE, 1
@@ -45,7 +46,9 @@ def processes(ask: Ask) -> dict[int, Process]:
 
 def read(ask: Ask, version: str, listed: Mapping[int, Process]) -> Activity:
     """Return the transactions and waits of these sessions. Locks are asked for only where somebody waits."""
-    at, is_mariadb, rows = time.time(), "MariaDB" in version, ask(_TRANSACTIONS)
+    at, is_mariadb = time.time(), "MariaDB" in version
+    answer = ask(f"{_TRANSACTIONS};\n{_MARIADB_ROWS}" if is_mariadb else _TRANSACTIONS)
+    rows, row_locks = ([row for row in answer if len(row) == columns] for columns in (7, 4))
     transactions = {
         int(session): Transaction(int(float(began)), int(locked), int(changed), state == "ROLLING BACK")
         for session, began, locked, changed, state, *_ in rows
@@ -55,7 +58,7 @@ def read(ask: Ask, version: str, listed: Mapping[int, Process]) -> Activity:
     locks = _locks(ask, is_mariadb) if at_tables or (at_rows and not is_mariadb) else []
     waits = list(db_locks.of_tables(listed, locks))
     if at_rows:
-        holders = _mariadb_holders(ask, rows) if is_mariadb else _mysql_holders(ask, rows, locks)
+        holders = _mariadb_holders(rows, row_locks) if is_mariadb else _mysql_holders(ask, rows, locks)
         for session, *_ in at_rows:
             table, behind = holders.get(int(session), (EVERYTHING, frozenset()))
             waits.append(Wait(listed[int(session)], ROW, table, behind - {int(session)}))
@@ -69,19 +72,22 @@ def _locks(ask: Ask, is_mariadb: bool) -> list[Lock]:
     return [Lock(int(session), on, mode, is_granted == "1") for session, on, mode, is_granted in rows]
 
 
-def _mariadb_holders(ask: Ask, transactions: Rows) -> dict[int, tuple[str, frozenset[int]]]:
+def _mariadb_holders(transactions: Rows, locks: Rows) -> dict[int, tuple[str, frozenset[int]]]:
     """Return the table and the holders by waiting session. A lock's id is its transaction's, and then its place."""
     requested = {row[6]: int(row[0]) for row in transactions if row[4] == "LOCK WAIT"}
     sessions = dict(_sessions(transactions))
-    holders: dict[str, set[int]] = defaultdict(set)
-    tables = {}
-    for lock, transaction, table in ask(_MARIADB_ROWS):
-        place = lock.partition(":")[2]
-        tables[place] = table.partition(" /*")[0].replace("`", "")
+    holders: dict[tuple[str, bool], set[int]] = defaultdict(set)
+    for lock, transaction, _, mode in locks:
         if lock not in requested and transaction in sessions:
-            holders[place].add(sessions[transaction])
-    places = {session: lock.partition(":")[2] for lock, session in requested.items()}
-    return {session: (tables.get(place, ""), frozenset(holders[place])) for session, place in places.items()}
+            holders[lock.partition(":")[2], "GAP" in mode].add(sessions[transaction])
+    found = {}
+    for lock, _, table, mode in locks:
+        if lock in requested:
+            # A lock on a row may cover the gap before it too, but not the other way round.
+            place = lock.partition(":")[2]
+            behind = holders[place, "GAP" in mode] or holders[place, False]
+            found[requested[lock]] = table.partition(" /*")[0].replace("`", ""), frozenset(behind)
+    return found
 
 
 def _mysql_holders(
@@ -89,18 +95,28 @@ def _mysql_holders(
 ) -> dict[int, tuple[str, frozenset[int]]]:
     """Return the same. The table is the one that both have in use, if that is one alone."""
     sessions = dict(_sessions(transactions))
-    holders: dict[int, set[int]] = defaultdict(set)
-    for waiting, holding in ask(_MYSQL_ROWS):
-        if waiting in sessions and holding in sessions:
-            holders[sessions[waiting]].add(sessions[holding])
+    requested = {row[5]: row[6] for row in transactions if row[4] == "LOCK WAIT"}
+    # A lock's id ends with tablespace, page, row and an address.
+    places = {transaction: tuple(lock.split(":")[-4:-1]) for transaction, lock in requested.items()}
+    firsts: dict[tuple[str, ...], str] = {}
+    for transaction, place in places.items():
+        firsts.setdefault(place, transaction)
+    asked = {*list(requested)[:_MOST_ASKED], *list(firsts.values())[:_MOST_ASKED]}
+    behind: dict[str, set[int]] = defaultdict(set)
+    for waiting, holding, lock in ask(";\n".join(map(_MYSQL_ROWS.format, asked))):
+        if requested.get(holding) != lock and holding in sessions:
+            behind[waiting].add(sessions[holding])
+    # The others stand in the same line.
+    every = {sessions[one]: behind[one if one in asked else firsts[places[one]]] for one in requested}
+    holders = {session: some for session, some in every.items() if some}
     used: dict[int, set[str]] = defaultdict(set)
     for lock in locks:
         if "." in lock.on:
             used[lock.session].add(lock.on)
-    shared = {session: used[session] & used[min(behind)] for session, behind in holders.items()}
+    shared = {session: used[session] & used[min(some)] for session, some in holders.items()}
     return {
-        session: (min(shared[session]) if len(shared[session]) == 1 else "", frozenset(behind))
-        for session, behind in holders.items()
+        session: (min(shared[session]) if len(shared[session]) == 1 else "", frozenset(some))
+        for session, some in holders.items()
     }
 
 

@@ -64,6 +64,6 @@ class DbSession:
             self._client = None
 
     def _start(self) -> subprocess.Popen[bytes]:
-        # Not raw: a statement in the process list may have tabs and line breaks.
+        # Not raw: a statement in the process list may have tabs and line breaks, and any length.
         argv = db_server.local_client(db_client.program(), self._socket, raw=False)
-        return start([*argv, "--unbuffered", "--skip-reconnect", *self._OPTIONS])
+        return start([*argv, "--unbuffered", "--skip-reconnect", "--max-allowed-packet=1G", *self._OPTIONS])

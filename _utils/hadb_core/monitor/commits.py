@@ -7,13 +7,11 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from hadb_core.database import db_facts
-from hadb_core.database.db_processes import DDL, GLOBAL_LOCKS, Process
+from hadb_core.database.db_processes import GLOBAL_LOCKS, WRITES, Process
 from hadb_core.findings import Finding, finding
 from hadb_core.notices import TOLD
 
 CROWDED = 50  # running queries for each CPU, from which a login takes seconds
-# They wait for a backup, or for a table, while all other commits continue.
-NO_WRITE = {"BACKUP", "FLUSH", "LOCK", *DDL}
 
 
 class Sample(NamedTuple):
@@ -31,6 +29,7 @@ class Sample(NamedTuple):
     running: int
     logged: int
     changed: int
+    row_waits: int = 0
 
 
 @dataclass
@@ -66,7 +65,7 @@ class Commits:
 
 def _waits(process: Process, has_advanced: bool) -> bool:
     if process.state in GLOBAL_LOCKS:
-        return process.verb not in NO_WRITE
+        return process.verb in WRITES
     return not has_advanced and process.verb == "COMMIT"
 
 

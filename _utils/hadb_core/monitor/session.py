@@ -7,7 +7,13 @@ from hadb_core.effects.db_session import DbSession
 from hadb_core.monitor.commits import Sample
 
 _CHANGES = ("Handler_write", "Handler_update", "Handler_delete")
-_COUNTERS = ("Innodb_os_log_written", "Threads_connected", "Threads_running", *_CHANGES)
+_COUNTERS = (
+    "Innodb_os_log_written",
+    "Innodb_row_lock_current_waits",
+    "Threads_connected",
+    "Threads_running",
+    *_CHANGES,
+)
 _SAMPLE = f"""SHOW GLOBAL STATUS WHERE Variable_name IN {_COUNTERS};
 SELECT VERSION(), @@read_only, @@max_connections"""
 _OF_THE_INSTANCE = (
@@ -32,6 +38,7 @@ class Session(DbSession):
             running=counters["Threads_running"],
             logged=counters["Innodb_os_log_written"],
             changed=sum(counters[name] for name in _CHANGES),
+            row_waits=counters["Innodb_row_lock_current_waits"],
         )
 
     def places(self) -> dict[str, str]:

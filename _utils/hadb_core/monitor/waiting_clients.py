@@ -13,6 +13,8 @@ from hadb_core.monitor import waits
 from hadb_core.monitor.commits import Commits, Sample
 from hadb_core.monitor.waits import Episode
 
+# With 1,000 sessions in line for one row, a look holds up all that lock rows for a second.
+_CROWD, _IN_A_CROWD = 200, 120  # sessions, and s between two looks once the finding stands
 _NOTHING = Activity(0, {}, {}, ())
 
 
@@ -35,7 +37,8 @@ class WaitingClients:
         stall = self.commits.look(
             now, sample, listed().values() if self.commits.needs_processes(sample) else ()
         )
-        is_due = now - self._looked_at >= waits.INTERVAL or bool(stall) != self._was_stalled
+        interval = _IN_A_CROWD if sample.row_waits > _CROWD and self._of_locks else waits.INTERVAL
+        is_due = now - self._looked_at >= interval or bool(stall) != self._was_stalled
         if is_due:
             may_wait = sample.running > 1 and any(one.seconds and one.statement for one in listed().values())
             needs_locks = may_wait or self._waits.is_following

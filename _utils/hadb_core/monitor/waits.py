@@ -12,9 +12,8 @@ from hadb_core import notices
 from hadb_core.database import db_blockers
 from hadb_core.database.db_blockers import Activity, Blocker
 from hadb_core.database.db_locks import ROW, SERVER
-from hadb_core.database.db_processes import Process
+from hadb_core.database.db_processes import WRITES, Process
 from hadb_core.findings import Finding, finding
-from hadb_core.monitor.commits import NO_WRITE
 
 INTERVAL = 10  # s between two looks at the process list
 PATIENCE = 25  # s; half of the time after which the server fails a statement that waits for a row
@@ -34,12 +33,17 @@ class Episode(NamedTuple):
 
 
 class _Culprit(NamedTuple):
-    """A blocker as it was last seen, and for how long it has held clients up, first and last when."""
+    """A blocker as it was last seen, and for how long it has held clients up, first and last when.
+
+    is_new
+        The look before did not see it. It may be the next in line, whose turn has only just come.
+    """
 
     blocker: Blocker
     seconds: float
     first: float
     last: float
+    is_new: bool = False
 
 
 @dataclass
@@ -77,7 +81,7 @@ class Waits:
         for one in self._culprits.values():
             kind = one.blocker.first.kind
             if kind == SERVER and is_stalled:
-                due.setdefault("commits-stalled", []).append(one)
+                due.setdefault("commits-stalled", []).append(one._replace(is_new=False))
             elif one.seconds >= PATIENCE:
                 due.setdefault("rows-blocked" if kind == ROW else "writes-blocked", []).append(one)
         self._told = {code: self._episode(code, culprits) for code, culprits in due.items()}
@@ -95,7 +99,7 @@ class Waits:
         first = min(self._waiting[wait.process.session][1] for _, wait in blocker.waits)
         before = self._culprits.get(blocker.session)
         if not before or not _is_same_transaction(before.blocker, blocker.transaction):
-            return _Culprit(blocker, now - first, first, now)
+            return _Culprit(blocker, now - first, first, now, is_new=not before or bool(blocker.transaction))
         seconds = max(now - first, before.seconds + min(now - before.last, INTERVAL))
         return _Culprit(blocker, seconds, min(first, before.first), now)
 
@@ -103,19 +107,21 @@ class Waits:
         """Keep the words while they hold: each change of a finding is a message to the cluster, and in two journals."""
         blockers = [one.blocker for one in culprits]
         first, last = min(one.first for one in culprits), max(one.last for one in culprits)
-        if wait_code in self._told and not _is_news(blockers, self._told[wait_code][0]):
+        lasting = [one.blocker for one in culprits if not one.is_new]
+        if wait_code in self._told and not _is_news(lasting, self._told[wait_code][0]):
             return self._told[wait_code][0], self._told[wait_code][1]._replace(last=last)
         found = db_blockers.told(blockers[0])
         found += f". {len(blockers) - 1} more hold others up" if len(blockers) > 1 else ""
         found = f"commits are stalled: {found}" if wait_code == "commits-stalled" else found
-        remedy = f"{db_blockers.ending(blockers[:_MOST_KILLS])}. {_MORE}"
+        ending = db_blockers.ending(lasting[:_MOST_KILLS]) if lasting else "the line moves, but slowly"
+        remedy = f"{ending}. {_MORE}"
         details = [line for one in blockers[:_MOST_DETAILS] for line in db_blockers.chain(one, _MOST_DETAILS)]
-        return blockers, Episode(finding(wait_code, found, remedy), first, last, details)
+        return lasting, Episode(finding(wait_code, found, remedy), first, last, details)
 
 
 def _counts(blocker: Blocker) -> bool:
     """Return whether a client is held up. A schema change waits for a backup by design, and a backup for one."""
-    return any(wait.kind != SERVER or wait.process.verb not in NO_WRITE for _, wait in blocker.waits)
+    return any(wait.kind != SERVER or wait.process.verb in WRITES for _, wait in blocker.waits)
 
 
 def _is_same_transaction(blocker: Blocker, other: db_blockers.Transaction | None) -> bool:
@@ -129,7 +135,7 @@ def _is_news(blockers: Sequence[Blocker], told: Sequence[Blocker]) -> bool:
     def waiting(some: Sequence[Blocker]) -> int:
         return sum(len(one.waits) for one in some)
 
-    return remedies(blockers) != remedies(told) or waiting(blockers) >= 2 * waiting(told)
+    return remedies(blockers) != remedies(told) or waiting(blockers) > 2 * waiting(told)
 
 
 def connections_full(limit: int, processes: Iterable[Process], is_mariadb: bool) -> Finding:

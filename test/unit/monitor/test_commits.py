@@ -33,6 +33,8 @@ def codes(process, advances=False, purges=False):
         (Process(BACKUP_LOCK, "ALTER TABLE t FORCE"), None),
         (Process(BACKUP_LOCK, "/* migration 12 */\\n-- why\\n\\talter table t force"), None),
         (Process(BACKUP_LOCK, "/*!40000 DROP TABLE t */"), None),
+        (Process(BACKUP_LOCK, "GRANT SELECT ON *.* TO a"), None),
+        (Process(BACKUP_LOCK, "SET STATEMENT lock_wait_timeout = 9 FOR ALTER TABLE t FORCE"), None),
         (Process("User sleep", "DO SLEEP(60)"), None),
     ],
 )

@@ -57,6 +57,14 @@ def test_short_waits_for_ever_new_transactions_are_no_finding():
     assert not followed(lambda now: activity(now, wait(5, [1], 1), transaction=OPEN._replace(began=now - 2)))
 
 
+def test_the_next_in_line_is_not_to_be_killed_for_the_wait_behind_the_one_before():
+    def in_turn(now):
+        return activity(now, wait(5, [1], now), transaction=OPEN._replace(began=min(now // 40, 1)))
+
+    found = followed(in_turn)
+    assert ["`KILL 1`" in found[now][0].remedy for now in (30, 40, 50)] == [True, False, True]
+
+
 def test_a_long_alter_that_waits_for_a_moment_at_its_end_is_no_finding():
     alter = wait(5, [1], 3600, TABLE, "ALTER TABLE t FORCE")
     assert not followed(lambda now: activity(now, *([alter] if now == 50 else [])))
@@ -111,6 +119,7 @@ def test_a_table_of_the_same_name_in_another_database_is_not_waited_for():
         ("/* user 'bob' */ SELECT\\n\\t`a b` -- why\\nFROM t", "SELECT `a b` FROM t"),
         ("SET PASSWORD = 'a\\\\' secret' + 'more'", "SET PASSWORD = ? ..."),
         ("INSERT INTO t VALUES (_binary'cut off", "INSERT INTO t VALUES (_binary? ..."),
+        ("/*!50000 SET a='*/', b='secret' */", "/*!? SET a=?, b=? */"),
         ("SELECT \x1b[2J 1", "SELECT [? ?"),
     ],
 )

@@ -56,7 +56,7 @@ class Connection(DbSession):
     """
 
     # MariaDB's client would repeat a statement of megabytes into a pipe that nobody reads yet.
-    _OPTIONS = ("--comments", "--max-allowed-packet=1G", "--loose-skip-print-query-on-error")
+    _OPTIONS = ("--comments", "--loose-skip-print-query-on-error")
     _ERRORS = "surrogateescape"
 
     def __init__(self, socket: str, first: str = "DO 0") -> None:
