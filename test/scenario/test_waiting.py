@@ -9,6 +9,7 @@ import contextlib
 import os
 import re
 import shlex
+import socket
 import time
 from pathlib import Path
 
@@ -56,6 +57,11 @@ def cloud():
             down(lab)
 
 
+def _cut(connection):
+    with contextlib.suppress(OSError):
+        connection.shutdown(socket.SHUT_RDWR)
+
+
 class OnCall:
     """What an operator sees of a cluster that was OK, and clients of Nova's account."""
 
@@ -65,7 +71,8 @@ class OnCall:
 
     def client(self, *statements):
         connection = self.threads.submit(network.login, self.lab, autocommit=True).result()
-        self._stack.callback(connection._force_close)
+        # Not by `close`, which would wait for a statement that waits.
+        self._stack.callback(_cut, connection._sock)
         for statement in statements:
             connection.cursor().execute(statement)
         return connection

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import re
+import tempfile
 
 from hadb_core.errors import CommandFailed
 from hadb_core.process import start
 
 # One write for the redo log, and one for the binlog.
-_WRITE = ("dd", "if=/dev/zero", "bs=4096", "count=2")
+_WRITE = ("dd", "if=/dev/zero", "of=/dev/stdout", "oflag=dsync", "bs=4096", "count=2")
 _SECONDS = re.compile(rb"copied, (\S+) s")
 
 
@@ -19,7 +19,7 @@ def measure(directory: str) -> float:
     A real commit would reach the binlog, the archive and every replica, and would wait for locks too.
     """
     # A child writes: whoever has a file open on a volume that hangs is killed when Pacemaker unmounts it.
-    with os.fdopen(os.open(directory, os.O_TMPFILE | os.O_WRONLY | os.O_DSYNC, 0o600), "wb") as file:
+    with tempfile.TemporaryFile(dir=directory) as file:
         writer = start(_WRITE, stdout=file)
     _, said = writer.communicate()
     if writer.returncode or not (seconds := _SECONDS.search(said)):

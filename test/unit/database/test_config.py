@@ -143,6 +143,7 @@ bind_address = 0.0.0.0
 port = 3306
 skip_name_resolve = ON
 default_storage_engine = InnoDB
+plugin_load_add = metadata_lock_info.so
 max_connections = 4096
 open_files_limit = 32768
 innodb_io_capacity = 2000
@@ -215,6 +216,7 @@ innodb_flush_method = O_DIRECT
 )  # fmt: skip
 def test_the_file_is_written_whole(flavour: str, settings: dict[str, Any], lines: str, files: int) -> None:
     found = db_config.render(server(flavour, **settings))
+    lines = f"plugin_load_add = metadata_lock_info.so\n{lines}" if flavour == "mariadb" else lines
     durable = "innodb_doublewrite = ON\n" if "innodb_doublewrite" in settings else ""
     want = FILE.format(
         f"{lines}{durable}", files, "innodb_io_capacity = 2000\n" if flavour == "mariadb" else ""

@@ -104,7 +104,7 @@ def test_each_wait_has_a_blocker_also_in_a_circle_and_ending_them_all_frees_some
 
 
 def test_a_table_of_the_same_name_in_another_database_is_not_waited_for():
-    listed = {5: process(5, "ALTER TABLE instances FORCE", state=TABLE_LOCK)}
+    listed = {5: process(5, "DROP TABLE instances", state=TABLE_LOCK)}
     locks = [Lock(1, "nova_cell0.instances", "MDL_SHARED_READ"), Lock(2, "nova.instances", "MDL_SHARED_READ")]
     assert [(one.on, one.behind) for one in db_locks.of_tables(listed, locks)] == [("nova.instances", {2})]
 
