@@ -58,8 +58,9 @@ def cloud():
 
 
 def _cut(connection):
-    with contextlib.suppress(OSError):
-        connection.shutdown(socket.SHUT_RDWR)
+    if connection.open:
+        with contextlib.suppress(OSError):
+            connection._sock.shutdown(socket.SHUT_RDWR)
 
 
 class OnCall:
@@ -72,7 +73,7 @@ class OnCall:
     def client(self, *statements):
         connection = self.threads.submit(network.login, self.lab, autocommit=True).result()
         # Not by `close`, which would wait for a statement that waits.
-        self._stack.callback(_cut, connection._sock)
+        self._stack.callback(_cut, connection)
         for statement in statements:
             connection.cursor().execute(statement)
         return connection
