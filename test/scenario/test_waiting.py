@@ -95,10 +95,13 @@ class OnCall:
         command = re.search("`((?:KILL|kill) .*?)`", found["remedy"])[1]
         self.lab.ask(self.active, f"mysql -e {shlex.quote(command)}" if command[0] == "K" else command)
         until(lambda: self.status().startswith("OK"), _OVER, self.status, 1)
-        why = self.lab.runner("why", "1")
+        # On a slow disk, commits may also have stalled for a moment, which is an entry of its own.
+        newest = self.lab.runner("history")["history"][::-1]
+        number = next(number for number, one in enumerate(newest, 1) if "clients waited" in one)
+        why = self.lab.runner("why", str(number))
         print(why)
         assert re.search(rf" clients waited \d+ s on {self.active}: ", why["cause"]), why
-        assert why["cause"] == self.lab.runner("history")["history"][-1]
+        assert why["cause"] == newest[number - 1] and found["found"][:20] in why["cause"]
         return why
 
 
@@ -116,7 +119,7 @@ def test_a_forgotten_transaction_that_holds_up_heartbeats(on_call):
     found, named = on_call.told("rows-blocked"), f"session {holder.thread_id()} of nova@"
     assert found["found"].count(named) == 1 and "holds rows of nova.services" in found["found"]
     why = on_call.follow(found)
-    assert named in why["cause"] and "UPDATE services SET updated_at=?" in " ".join(why["journals"])
+    assert named in why["cause"] and "UPDATE services SET report_count=?" in " ".join(why["journals"])
 
 
 def test_an_alter_that_waits_while_the_heartbeats_commit(on_call):

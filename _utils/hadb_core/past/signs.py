@@ -139,7 +139,7 @@ _RULES = (
     (r"server\(\S+\)", rf"{_ENDED}(\d+)", "the server on {node} exited with status {1}"),
     ("pacemaker-attrd", f"{OUTAGE}network-lost", "{1} had lost the client network"),
     (MONITOR, r"^\[commits-stalled\] .* so far: commits are stalled: (.+)", "commits stalled on {node}: {1}"),
-    ("pacemaker-attrd", f"{OUTAGE}commits-stalled", "commits stalled on {1}, as under a global read lock"),
+    ("pacemaker-attrd", f"{OUTAGE}commits-stalled", "commits stalled on {1}"),
     ("pacemaker-attrd", f"{OUTAGE}server-silent", "the server on {1} did not answer"),
     ("kernel", BOOT, "{node} had crashed or lost its power: it started without having been shut down"),
     ("pacemaker-controld", r"Result of \w+ operation for (\S+) on (\S+): (?!OK|ok)[^(]*\((?!Simulated)(.+)\)",

@@ -127,19 +127,26 @@ def test_a_statement_is_shown_without_its_values(statement, shape):
     assert Process("", statement).shape == shape
 
 
-def history(*spans):
-    """Return the history of a monitor that had a finding during each span of seconds."""
+def noted(*spans):
+    """Return the incidents of a monitor that had a finding during each span of seconds."""
     journal, said, full = waits.Journal(), [], finding("connections-full", "all 9 connections are in use", "")
     for now in range(1000):
         episodes = [
-            waits.Episode(full, first, now, ["more"]) for first, last in spans if first <= now <= last
+            waits.Episode(full, first, now, ["  behind", "head"])
+            for first, last in spans
+            if first <= now <= last
         ]
         said += [Said(now, "db1", MONITOR, text) for text in journal.lines(now, episodes)]
-    return [incidents.line(one)[20:] for one in incidents.incidents(said) if one.counts]
+    return [one for one in incidents.incidents(said) if one.counts]
+
+
+def test_an_episode_has_its_chain_in_order():
+    (one,) = noted((10, 20))
+    assert [line.text.split()[-1] for line in one.said] == ["use", "behind", "head", "use"]
 
 
 def test_the_history_has_each_episode_once_with_its_length():
-    assert history((10, 20), (30, 45), (300, 310), (990, 2000)) == [
+    assert [incidents.line(one)[20:] for one in noted((10, 20), (30, 45), (300, 310), (990, 2000))] == [
         f"clients waited {length} on db1: all 9 connections are in use"
         for length in ("35 s", "10 s", "0 s or more")
     ]
