@@ -172,4 +172,7 @@ class Journal:
         for code, one in self._open.items():
             if code not in before or before[code].finding != one.finding:
                 yield notices.waited(one.finding, now - one.first, one.last - one.first, is_over=False)
-                yield from (f"[{code}] {line}" for line in one.details)
+                # Lines of one moment are put in order by their text.
+                yield from (
+                    f"[{code}] line {number:02}: {line}" for number, line in enumerate(one.details, 1)
+                )

@@ -44,9 +44,7 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
     said
         Lines of both nodes' journals, at one clock.
     """
-    # The monitor's lines of one moment mean something only in their order.
-    in_order = sorted(dict.fromkeys(said), key=lambda line: line.at)
-    every = sorted(in_order)
+    every = sorted(set(said))
     events = {line: event for line in every if (event := _event(line))}
     alive = _mutual(events)
     lines = [line for line in _unwanted(every, events) if line not in alive]
@@ -73,7 +71,7 @@ def incidents(said: Iterable[Said]) -> list[Incident]:
         )
         for number, group in enumerate(groups)
     ]
-    waited = (Incident(one.at, one.cause, [], [], one.said, one) for one in waits.episodes(in_order))
+    waited = (Incident(one.at, one.cause, [], [], one.said, one) for one in waits.episodes(every))
     return sorted((*failures, *waited), key=lambda one: one.at)
 
 

@@ -132,17 +132,17 @@ def noted(*spans):
     journal, said, full = waits.Journal(), [], finding("connections-full", "all 9 connections are in use", "")
     for now in range(1000):
         episodes = [
-            waits.Episode(full, first, now, ["  behind", "head"])
+            waits.Episode(full, first, now, ["head", "  behind"])
             for first, last in spans
             if first <= now <= last
         ]
         said += [Said(now, "db1", MONITOR, text) for text in journal.lines(now, episodes)]
-    return [one for one in incidents.incidents(said) if one.counts]
+    return [one for one in incidents.incidents(reversed(said)) if one.counts]
 
 
 def test_an_episode_has_its_chain_in_order():
     (one,) = noted((10, 20))
-    assert [line.text.split()[-1] for line in one.said] == ["use", "behind", "head", "use"]
+    assert [line.text.split()[-1] for line in one.said] == ["use", "head", "behind", "use"]
 
 
 def test_the_history_has_each_episode_once_with_its_length():
