@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 from backup_site import Site
-from chroots import EACH_SERVER
+from chroots import EACH_SERVER, in_faults
 from database_chroot import ENVIRONMENT
 from scenario.wait import until
 
@@ -96,7 +96,7 @@ class Scene:
         return " ".join(text.split())
 
 
-@pytest.fixture(params=EACH_SERVER)
+@pytest.fixture(params=[*EACH_SERVER, *in_faults("mysql-8.4")])
 def scene(request, tmp_path, templates):
     site = Site(request.param, tmp_path)
     # The server ends first: a client that waits cannot be closed.
@@ -158,6 +158,20 @@ def test_a_crowd_and_a_huge_statement_keep_nobody_from_being_named(scene):
     sent = scene.waiting(f"{WRITE} AND '{'x' * (20 << 20)}' != ''") + scene.waiting(WRITE, 250)
     found, remedy = scene.look(LOOKS)["rows-blocked"]
     assert found.startswith(f"session {holder} of ") and "held up 251 of" in found
+    scene.remedy(remedy, sent)
+
+
+def test_a_mariadb_that_an_older_release_has_started_tells_the_wait_and_with_the_plugin_its_holder(scene):
+    if scene.site.flavour != "mariadb":
+        pytest.skip("MySQL needs no plugin")
+    scene.root.execute("UNINSTALL SONAME 'metadata_lock_info'")
+    holder = scene.client("BEGIN", "SELECT * FROM sold").thread_id()
+    sent = scene.waiting("ALTER TABLE sold FORCE")
+    found, _ = scene.finding("writes-blocked")
+    assert found.startswith("a session that the server does not name holds a lock on a table")
+    scene.root.execute("INSTALL SONAME 'metadata_lock_info'")
+    found, remedy = scene.look(2)["writes-blocked"]
+    assert found.startswith(f"session {holder} of ")
     scene.remedy(remedy, sent)
 
 
