@@ -103,8 +103,8 @@ def _mysql_holders(
         firsts.setdefault(place, transaction)
     asked = {*list(requested)[:_MOST_ASKED], *list(firsts.values())[:_MOST_ASKED]}
     behind: dict[str, set[int]] = defaultdict(set)
-    for waiting, holding, lock in ask(";\n".join(map(_MYSQL_ROWS.format, asked))):
-        if requested.get(holding) != lock and holding in sessions:
+    for waiting, holding, held in ask(";\n".join(map(_MYSQL_ROWS.format, asked))):
+        if requested.get(holding) != held and holding in sessions:
             behind[waiting].add(sessions[holding])
     # The others stand in the same line.
     every = {sessions[one]: behind[one if one in asked else firsts[places[one]]] for one in requested}

@@ -45,7 +45,7 @@ class Logs:
         self._looks, self._last_error = 0, ""
 
     def rotate(self, session: DbSession) -> None:
-        """Rotate those that are too large. Have all reopened if a name leads to another file than before, or to none."""
+        """Rotate those that are too large. Have all reopened if a name now leads to another file, or to none."""
         if self._looks % _ASKED_EVERY == 0:
             self._ask(session)
         self._looks += 1

@@ -23,7 +23,7 @@ _LOOK = 0.02  # s
 class Full(Refused):
     """A write would take what is reserved: so many bytes are ``lacking``."""
 
-    def __init__(self, reason: str, remedy: str, lacking: int) -> None:
+    def __init__(self, reason: str, remedy: str, lacking: int = 0) -> None:
         self.lacking = lacking
         super().__init__(reason, remedy)
 
