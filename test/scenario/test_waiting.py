@@ -172,7 +172,9 @@ def test_a_busy_cloud_with_backups_and_migrations_raises_no_finding(cloud, on_ca
     def migrate():
         on_call.client(*_MIGRATION).close()
         cloud.type("nova-manage db sync; nova-manage db online_data_migrations")
-        cloud.type("nova-manage db archive_deleted_rows --until-complete || [ $? = 1 ]")
+        # Nova fails on a server whose deletion is still under way.
+        before = time.strftime("%FT%T", time.gmtime(time.time() - 60))
+        cloud.type(f"nova-manage db archive_deleted_rows --until-complete --before {before} || [ $? = 1 ]")
 
     def stays_well(until_share):
         while time.monotonic() - began < _QUIET * until_share:
