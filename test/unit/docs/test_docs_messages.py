@@ -10,7 +10,7 @@ PROGRAMS = {
     "crm_simulate", "df", "du", "echo", "for", "git", "grep", "ip", "ipmitool", "journalctl", "kill", "kpartx", "lab", "make", "mariadb",
     "mariadb-dump", "mariadb-upgrade", "mariadb-tzinfo-to-sql", "nova-manage", "openstack", "python3", "restic", "multipath", "multipathd", "mysqld", "parted", "pvs", "salt", "salt-call", "salt-key", "salt-run",
     "sg_persist", "spm", "stonith_admin", "systemctl", "tune2fs", "vgchange", "vgs", "lvs", "zcat", "reboot", "sha256sum", "touch",
-    "/usr/libexec/heartbeat/send_arp", "CIB_file=/var/lib/pacemaker/cib/cib.xml", "ALTER", "CREATE", "DROP", "GRANT", "KILL", "PURGE", "SHOW",
+    "/usr/libexec/heartbeat/send_arp", "CIB_file=/var/lib/pacemaker/cib/cib.xml", "ALTER", "CREATE", "DROP", "GRANT", "INSTALL", "KILL", "PURGE", "SHOW",
 }  # fmt: skip
 # Messages of other programs, which pages quote so that they are found.
 FOREIGN = {
