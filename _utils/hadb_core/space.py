@@ -66,6 +66,11 @@ def extended(record: Sequence[Sample], new: Sample) -> list[Sample]:
     return [*reversed(old.values()), *(one for one in moved if new.at - one.at <= _HOURLY), new]
 
 
+def with_present(record: Sequence[Sample], now: float, used: int, free: int) -> list[Sample]:
+    """Return a record that is not empty with the space of this moment, which costs no walk over the files."""
+    return extended(record, record[-1]._replace(at=now, used=used, free=free))
+
+
 def forecast(record: Sequence[Sample]) -> Forecast | None:
     """Return the forecast as of the last sample; ``None`` where the record is too short."""
     if not record:

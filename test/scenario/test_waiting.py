@@ -181,20 +181,24 @@ def test_a_busy_cloud_with_backups_and_migrations_raises_no_finding(cloud, on_ca
             assert (said := on_call.status()).startswith("OK"), said
             time.sleep(10)
 
-    with users.working(lab, 2) as load:
-        stays_well(0.2)
-        assert "error" not in (made := lab.runner("backup")), made
-        stays_well(0.4)
-        migrate()
-        stays_well(0.7)
+    def back_up_beside_migrations():
         beside = on_call.threads.submit(lab.runner, "backup")
         while not beside.done():
             migrate()
         assert "error" not in beside.result(), beside.result()
-        stays_well(1)
-    print(f"{time.monotonic() - began:.0f} s, {len(load.boots)} boots, {len(load.answers)} requests")
+
     changes = (
         f"journalctl --since=@{since} --identifier=pacemaker-attrd --grep='Setting hadb-(service|backup)'"
     )
-    assert lab.ask(on_call.active, f"{changes} --quiet", check=False).stdout == ""
-    assert (lab.runner("history"), load.failed) == (history, [])
+    with users.working(lab, 2) as load:
+        for work, until_share in (
+            (migrate, 0.05),
+            (back_up_beside_migrations, 0.5),
+            (back_up_beside_migrations, 1),
+        ):
+            work()
+            print(f"{time.monotonic() - began:.0f} s: {work.__name__}, failed: {load.failed}", flush=True)
+            stays_well(until_share)
+            assert lab.ask(on_call.active, f"{changes} --quiet", check=False).stdout == ""
+            assert (lab.runner("history"), load.failed) == (history, [])
+    print(f"{time.monotonic() - began:.0f} s, {len(load.boots)} boots, {len(load.answers)} requests")

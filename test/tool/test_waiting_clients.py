@@ -175,6 +175,19 @@ def test_a_mariadb_that_an_older_release_has_started_tells_the_wait_and_with_the
     scene.remedy(remedy, sent)
 
 
+def test_a_wait_through_a_view_is_told_and_blames_no_bystander(scene):
+    scene.root.execute("CREATE VIEW shop.seen AS SELECT * FROM shop.sold")
+    scene.client("BEGIN", "SELECT * FROM beats")
+    holder = scene.client("LOCK TABLES sold WRITE").thread_id()
+    scene.waiting("SELECT * FROM seen")
+    named = (
+        "a session that the server does not name"
+        if scene.site.flavour == "mariadb"
+        else f"session {holder} of"
+    )
+    assert scene.finding("writes-blocked")[0].startswith(named)
+
+
 def test_a_chain_through_a_row_and_a_table_has_one_head(scene):
     holder = scene.client("LOCK TABLES beats WRITE").thread_id()
     between = scene.client("BEGIN", WRITE)

@@ -19,7 +19,7 @@ def up_to(now: float, site: Settings, volume: instance.Volume) -> list[space.Sam
     path, directory = reserve_file.path_of(volume.datadir).with_name(_NAME), Path(site.directory)
     used, free = shutil.disk_usage(files.nearest(directory)).used, room.Disk(directory).spare()
     if not space.is_due(record := sizes.recorded(path), now):
-        return space.extended(record, record[-1]._replace(at=now, used=used, free=free))
+        return space.with_present(record, now, used, free)
     catalog = share.catalog(directory)
     own = [one for one in catalog.backups.values() if one.filesystem == volume.filesystem]
     made = sorted((one.copied, int(one.about.get("bytes", 0))) for one in own)

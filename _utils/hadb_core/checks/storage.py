@@ -15,7 +15,7 @@ from hadb_core.effects import block, places, reserve_file, sizes, transport, wri
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.findings import Finding
 from hadb_core.process import ANY_ANSWER, run
-from hadb_core.space import extended, forecast, warning
+from hadb_core.space import forecast, warning, with_present
 from hadb_core.storage import lvm_report, lvm_site, read_only, storage_ready
 
 EXT4 = Path("/sys/fs/ext4")
@@ -98,7 +98,7 @@ def room_ahead(node: Node) -> Iterator[Finding]:
     """At its lasting growth, the volume has room for another week."""
     if record := sizes.recorded(Path(node.mount_point, sizes.OF_VOLUME)):
         _, used, free = shutil.disk_usage(node.mount_point)
-        record = extended(record, record[-1]._replace(at=time.time(), used=used, free=free))
+        record = with_present(record, time.time(), used, free)
     node.notes.forecast = forecast(record)
     if found := warning(node.mount_point, record, node.notes.forecast):
         yield storage_ready.outgrown(found)

@@ -54,9 +54,9 @@ class Blocker(NamedTuple):
         return self.waits[0][1]
 
     @property
-    def longest(self) -> int:
-        """Seconds for which the oldest of the waiting statements has been running."""
-        return max(wait.process.seconds for _, wait in self.waits)
+    def is_rolling_back(self) -> bool:
+        """Whether its transaction is ending already."""
+        return self.transaction is not None and self.transaction.is_rolling_back
 
 
 def blockers(activity: Activity) -> list[Blocker]:
@@ -100,7 +100,7 @@ def holder(one: Blocker) -> str:
     since = f" since {clock(one.since)}" if one.since else ""
     if not one.process:
         return f"a transaction without a session (open{since})"
-    if one.transaction and one.transaction.is_rolling_back:
+    if one.is_rolling_back:
         does = f"rolling back a transaction open{since}"
     else:
         does = "idle" if one.process.is_idle else f"running {one.process.verb or one.process.command}"
@@ -148,13 +148,11 @@ def clients(processes: Iterable[Process], most: int = 3) -> str:
 
 def ending(found: Sequence[Blocker]) -> str:
     """Return what ends these waits, for a remedy."""
-    alive = [
-        one for one in found if one.process and not (one.transaction and one.transaction.is_rolling_back)
-    ]
+    alive = [one for one in found if one.process and not one.is_rolling_back]
     if alive:
         kills = killing(one.session for one in alive)
         return f"{kills} on the active node ends that, and rolls back what is not committed"
-    if any(one.transaction and one.transaction.is_rolling_back for one in found):
+    if any(one.is_rolling_back for one in found):
         return "wait for the rollback, which a restart would only begin anew"
     if any(one.session == NO_SESSION for one in found):
         return "`XA RECOVER` on the active node lists it if it is prepared, and `XA ROLLBACK` ends it"

@@ -6,6 +6,8 @@ import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from hadb_core.database import db_server
+
 BACKUP_LOCK = "Waiting for backup lock"
 TABLE_LOCK = "Waiting for table metadata lock"
 GLOBAL_LOCKS = (BACKUP_LOCK, "Waiting for global read lock", "Waiting for commit lock")
@@ -15,7 +17,6 @@ WRITES = frozenset({"INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "SELECT", "
 DDL = frozenset({"ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE", "ANALYZE"})
 # The client prints a statement's line breaks and tabs as \n and \t.
 _BEFORE_THE_VERB = re.compile(r"\s+|\\[nt]|/\*M?!\d*|/\*.*?\*/|(?:#|-- ).*?\\n", re.DOTALL)
-_ESCAPED = {"n": "\n", "t": "\t"}
 _SHAPE_LENGTH = 200
 _READ_LENGTH = 1 << 15  # of a statement; Nova's name their tables after some thousand characters
 # What a backslash in a text means depends on the session's sql_mode, so nothing behind one is known to be no value.
@@ -59,7 +60,7 @@ class Process(NamedTuple):
     @property
     def text(self) -> str:
         """The statement as the client has sent it."""
-        return re.sub(r"\\(.)", lambda found: _ESCAPED.get(found[1], found[1]), self.statement)
+        return db_server.unescaped(self.statement)
 
     @property
     def shape(self) -> str:

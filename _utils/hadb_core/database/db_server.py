@@ -20,6 +20,8 @@ NOT_MANAGED = (105, 102)
 
 _UNREACHABLE = re.compile(r"\b(?:ERROR )?(?:2002|2003)\b")  # CR_CONNECTION_ERROR, CR_CONN_HOST_ERROR
 
+_ESCAPED = re.compile(r"\\(.)")
+_ESCAPES = {"0": "\0", "n": "\n", "t": "\t"}
 _STORED = re.compile(r"\*[0-9A-Fa-f]{8,}|0x[0-9A-Fa-f]{8,}")
 
 ROOT_BY_SOCKET = "ALTER USER 'root'@'localhost' IDENTIFIED WITH auth_socket;\n"
@@ -28,6 +30,11 @@ ROOT_BY_SOCKET = "ALTER USER 'root'@'localhost' IDENTIFIED WITH auth_socket;\n"
 def unreachable(err: str) -> bool:
     """Return whether a client's error says that no server listens there (the number, not the words)."""
     return bool(_UNREACHABLE.search(err))
+
+
+def unescaped(cell: str) -> str:
+    """Return a value that the client has printed without ``raw``."""
+    return _ESCAPED.sub(lambda found: _ESCAPES.get(found[1], found[1]), cell)
 
 
 def is_full(err: str) -> bool:

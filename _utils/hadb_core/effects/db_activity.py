@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-from hadb_core.database import db_locks, db_processes
+from hadb_core.database import db_facts, db_locks, db_processes
 from hadb_core.database.db_blockers import Activity, Transaction
 from hadb_core.database.db_locks import EVERYTHING, ROW, Lock, Wait
 from hadb_core.database.db_processes import Process
@@ -46,7 +46,7 @@ def processes(ask: Ask) -> dict[int, Process]:
 
 def read(ask: Ask, version: str, listed: Mapping[int, Process]) -> Activity:
     """Return the transactions and waits of these sessions. Locks are asked for only where somebody waits."""
-    at, is_mariadb = time.time(), "MariaDB" in version
+    at, is_mariadb = time.time(), db_facts.flavour(version) == "mariadb"
     answer = ask(f"{_TRANSACTIONS};\n{_MARIADB_ROWS}" if is_mariadb else _TRANSACTIONS)
     rows, row_locks = ([row for row in answer if len(row) == columns] for columns in (7, 4))
     transactions = {

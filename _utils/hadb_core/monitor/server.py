@@ -26,11 +26,6 @@ _FIRST_DUMP = 60  # s after the start
 _DUMP_INTERVAL, _LONGEST_DUMP_INTERVAL, _DUMP_BYTES = 300, 3600, 16 << 30
 # Errors of the server itself; those of its client begin with 2, and 1053 and 1927 say that the session has ended.
 _ANSWERED = re.compile(r"ERROR (?!1053|1927|4031)[13-9]\d{3}")
-_NO_CONNECTION = finding(
-    "connections-full",
-    "all connections are in use, also the one that the server keeps for an administrator",
-    "stop the client that has them: `ss -tn` on the active node lists their addresses",
-)
 _BUFFER_POOL = """SELECT @@innodb_buffer_pool_dump_at_shutdown + 0, @@innodb_buffer_pool_size;
 SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_load_status'"""
 
@@ -106,16 +101,10 @@ class Server:
             if isinstance(error, CommandFailed) and not _ANSWERED.search(why):
                 return False
             if db_server.is_full(why):
-                # What was found before names who has them.
-                is_named = any(one.finding.code == _NO_CONNECTION.code for one in self._episodes)
-                self._episodes += (
-                    [] if is_named else [waits.Episode(_NO_CONNECTION, self._node.now, self._node.now)]
-                )
-                return True
-            self._episodes, self._findings = (
-                [],
-                [finding("server-refuses", f"the server refuses root: {why}", "see its error log")],
-            )
+                self._episodes = self._clients.shut_out(self._node.now)
+            else:
+                refusal = finding("server-refuses", f"the server refuses root: {why}", "see its error log")
+                self._episodes, self._findings = [], [refusal]
         return True
 
     def _look(self) -> list[Finding]:

@@ -6,15 +6,22 @@ import functools
 import math
 from collections.abc import Callable
 
+from hadb_core.database import db_facts
 from hadb_core.database.db_blockers import Activity
 from hadb_core.database.db_processes import Process
 from hadb_core.effects import db_activity
+from hadb_core.findings import finding
 from hadb_core.monitor import waits
 from hadb_core.monitor.commits import Commits, Sample
 from hadb_core.monitor.waits import Episode
 
 # With 1,000 sessions in line for one row, a look holds up all that lock rows for a second.
 _CROWD, _IN_A_CROWD = 200, 120  # sessions, and s between two looks once the finding stands
+_NO_CONNECTION = finding(
+    "connections-full",
+    "all connections are in use, also the one that the server keeps for an administrator",
+    "stop the client that has them: `ss -tn` on the active node lists their addresses",
+)
 _NOTHING = Activity(0, {}, {}, ())
 
 
@@ -50,6 +57,11 @@ class WaitingClients:
         is_named = any(one.finding.code == "commits-stalled" for one in found)
         return [Episode(stall, self.commits.unblocked_at, now), *found] if stall and not is_named else found
 
+    def shut_out(self, now: float) -> list[Episode]:
+        """Return the same where the monitor gets no connection. What it has found before names who has them."""
+        self._full = (self._full or Episode(_NO_CONNECTION, now, now))._replace(last=now)
+        return [*self._of_locks, self._full]
+
     def _of_connections(
         self, now: float, sample: Sample, listed: Callable[[], dict[int, Process]], is_due: bool
     ) -> list[Episode]:
@@ -58,7 +70,7 @@ class WaitingClients:
             return []
         if is_due or not self._full:
             new = waits.connections_full(
-                sample.max_connections, listed().values(), "MariaDB" in sample.version
+                sample.max_connections, listed().values(), db_facts.flavour(sample.version) == "mariadb"
             )
             if not self._full or new.remedy != self._full.finding.remedy:
                 self._full = Episode(new, self._full.first if self._full else now, now)

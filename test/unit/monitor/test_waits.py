@@ -10,6 +10,7 @@ from hadb_core.database.db_locks import ROW, SERVER, TABLE, Lock, Wait
 from hadb_core.database.db_processes import TABLE_LOCK, Process
 from hadb_core.findings import finding
 from hadb_core.monitor import waits
+from hadb_core.monitor.waiting_clients import WaitingClients
 from hadb_core.past import incidents
 from hadb_core.past.signs import MONITOR, Said
 
@@ -125,6 +126,14 @@ def test_a_table_of_the_same_name_in_another_database_is_not_waited_for():
 )
 def test_a_statement_is_shown_without_its_values(statement, shape):
     assert Process("", statement).shape == shape
+
+
+def test_an_episode_goes_on_while_the_monitor_gets_no_connection():
+    clients = WaitingClients(lambda _: [])
+    clients.shut_out(10)
+    assert [(one.finding.code, one.first, one.last) for one in clients.shut_out(70)] == [
+        ("connections-full", 10, 70)
+    ]
 
 
 def noted(*spans):

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from hadb_core.database import db_sql
+from hadb_core.database import db_server, db_sql
 from hadb_core.effects.db_session import DbSession
 from hadb_core.errors import CommandFailed
 
@@ -32,8 +32,6 @@ _PASSING = re.compile(
     r"ERROR (20\d\d|1|3|1004|1021|1026|1037|104[01]|1053|1114|115[2-9]|116[01]|1205|1213|1317|1412|1927|1969"
     r"|3024|4031)\b|(?i:errno:|errcode:|error) 28\b"
 )
-_ESCAPED = re.compile(r"\\(.)")
-_ESCAPES = {"0": "\0", "n": "\n", "t": "\t"}
 
 
 class Table(NamedTuple):
@@ -73,10 +71,7 @@ class Connection(DbSession):
         super().send(sql if self._client else f"{_SESSION};\n{self._first};\n{sql}")
 
     def answer(self) -> list[list[str]]:
-        return [
-            [_ESCAPED.sub(lambda found: _ESCAPES.get(found[1], found[1]), cell) for cell in row]
-            for row in super().answer()
-        ]
+        return [list(map(db_server.unescaped, row)) for row in super().answer()]
 
     def column(self, sql: str) -> list[str]:
         """Return the first value of each row."""
