@@ -1,0 +1,1 @@
+"""Two sites, of which one writes and the other follows by the server's own replication: docs/decisions/0087."""

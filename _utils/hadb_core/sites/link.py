@@ -1,0 +1,29 @@
+"""How this site reaches the other. The settings have a password, so they are a file of their own, for root alone."""
+
+from __future__ import annotations
+
+import json
+from typing import NamedTuple
+
+from hadb_core import files
+
+FILE = "/etc/hadb/other-site.json"
+
+
+class Link(NamedTuple):
+    """The other site's VIP, with the account and the CA for it; and this site's own server."""
+
+    address: str
+    port: int
+    account: str
+    password: str
+    ca: str
+    flavour: str
+    socket: str
+    datadir: str
+
+
+def read() -> Link | None:
+    """Return them; None where the pillar names no other site."""
+    text = files.read(FILE)
+    return Link(**json.loads(text)) if text else None

@@ -1,0 +1,121 @@
+"""Making the standby the writer: in agreement with the other site, or on an operator's word that it is gone."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypedDict
+
+from hadb_core.errors import HadbError, Refused
+from hadb_core.sites import keeper, record, roles, state
+from hadb_core.sites.keeper import Sight
+from hadb_core.sites.roles import Role
+from hadb_core.sites.servers import Servers
+from hadb_core.waiting import polls
+
+Tell = Callable[[str], None]
+
+_CATCHING_UP, _APPLYING = 600, 3600  # s
+_ANSWER = state.REQUEST_LIFE + 70  # s; the other site may need a minute to end its clients' sessions
+_CLOSE_ENOUGH = 1  # s of lag, which then are part of the pause
+_STATUS = "`salt-run hadb.status` says more"
+
+
+class Promoted(TypedDict):
+    """Whether the role has changed, whether without the other site, and the GTIDs up to which this site has all."""
+
+    is_changed: bool
+    is_forced: bool
+    commits: str
+
+
+def promote(servers: Servers, force: bool, test: bool, tell: Tell) -> Promoted:
+    """Return when this site takes writes. Raises Refused where nothing has changed."""
+    if not (role := record.read(servers.link.datadir)):
+        raise Refused("this site has no role yet", "`salt-run state.orchestrate hadb.orch`")
+    sight = keeper.look(servers, role)
+    other = sight.other
+    is_rival = bool(other and not other.is_closed and other.term.number >= role.term.number)
+    if role.is_writer and not is_rival:
+        return {"is_changed": False, "is_forced": False, "commits": sight.own.commits}
+    # Where both write, or neither does, only an operator knows which one is to.
+    is_forced = role.is_writer or not other or (other.is_closed and other.term.writer != sight.own.server_id)
+    if is_forced and not force:
+        raise _needs_force(sight, servers.link.address)
+    if not is_forced:
+        _refuse_unfit(sight)
+    if test:
+        return {"is_changed": True, "is_forced": is_forced, "commits": sight.own.commits}
+    commits = _alone(servers, tell) if is_forced else _agreed(servers, sight, tell)
+    return {"is_changed": True, "is_forced": is_forced, "commits": commits}
+
+
+def _needs_force(sight: Sight, address: str) -> Refused:
+    if not sight.other:
+        return Refused(
+            f"the other site does not answer at {address}: {sight.silence}",
+            "make sure that it takes no writes, or that its clients are stopped; then force=True. "
+            "What it has not sent is lost",
+        )
+    found = "both sites take writes" if sight.role.is_writer else "neither site takes writes"
+    return Refused(found, "force=True at the site that is to go on")
+
+
+def _refuse_unfit(sight: Sight) -> None:
+    channel = sight.own.channel
+    if lacking := sight.unreplicated:
+        raise Refused(f"this site has commits that the other lacks: {', '.join(lacking)}", _STATUS)
+    if not (channel and channel.is_applying and channel.is_trying):
+        raise Refused(f"this site does not follow the other: {channel.error if channel else 'not yet'}", _STATUS)
+    if not (sight.own.passes_on and sight.other and sight.other.passes_on):
+        raise Refused(
+            "a server does not yet write to its binlog what it replicates",
+            "`salt-run hadb.pending apply=True` at both sites",
+        )
+
+
+def _agreed(servers: Servers, sight: Sight, tell: Tell) -> str:
+    assert sight.other
+    if not sight.other.is_closed:
+        tell("Waiting until this site has caught up")
+        if not any(_is_close(servers) for _ in polls(_CATCHING_UP, 0.2)):
+            raise Refused(f"this site has not caught up within {_CATCHING_UP} s", "try again under less load")
+        tell("Asking the other site to stop its writes")
+        servers.ask_to_hand_over(sight.other.term, sight.own.server_id)
+    for _ in polls(_ANSWER, 0.02):
+        own = servers.own()
+        if own.term.writer == own.server_id and (now := keeper.keep(servers, tell)) and now.role.is_writer:
+            return now.own.commits
+    raise HadbError(
+        f"the other site has not handed over within {_ANSWER} s. If it has stopped its writes, this site takes over "
+        f"as soon as it has its last commit; {_STATUS}"
+    )
+
+
+def _is_close(servers: Servers) -> bool:
+    channel = servers.own().channel
+    if not channel or not channel.is_applying:
+        raise Refused(f"this site has stopped following: {channel.error if channel else ''}", _STATUS)
+    return channel.lag is not None and channel.lag <= _CLOSE_ENOUGH
+
+
+def _alone(servers: Servers, tell: Tell) -> str:
+    with record.changing():
+        if servers.own().channel:
+            tell("Applying what has arrived")
+            servers.stop_receiving()
+            if not any(_has_applied_all(servers) for _ in polls(_APPLYING, 0.1)):
+                raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
+            servers.stop_following()
+        stored = record.read(servers.link.datadir)
+        assert stored
+        sight = keeper.look(servers, stored)
+        term = roles.following(stored, sight.seen, sight.own.server_id)
+        role = Role(term, is_writer=True, is_announced_here=True)
+        record.write(servers.link.datadir, role)
+        keeper.conform(servers, sight._replace(role=role))
+        return sight.own.commits
+
+
+def _has_applied_all(servers: Servers) -> bool:
+    channel = servers.own().channel
+    return not channel or not channel.is_applying or channel.has_applied_all

@@ -1,0 +1,53 @@
+"""A site's role on its volume. It lies beside the data directory, which a restore exchanges."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+from hadb_core import files, untrusted
+from hadb_core.effects import turn
+from hadb_core.errors import Refused
+from hadb_core.sites.roles import Role, Term
+
+# ocf:hadb:server knows this name too.
+_NAME = ".hadb-role"
+_LOCK = Path("/run/hadb/role.lock")
+_PATIENCE = 60  # s
+
+
+def path_of(datadir: str | Path) -> Path:
+    """Return its place. A pair of sites needs a data directory below the mount point."""
+    return Path(datadir).parent / _NAME
+
+
+def read(datadir: str | Path) -> Role | None:
+    """Return the role; None for a site that has never had another. Raises Refused where the file is damaged."""
+    path = path_of(datadir)
+    try:
+        path.lstat()
+    except FileNotFoundError:
+        return None
+    try:
+        said = json.loads(untrusted.text(path))
+        return Role(Term(*map(int, said["term"])), said["is_writer"] is True, said["is_announced_here"] is True)
+    except (ValueError, TypeError, KeyError):
+        raise Refused(
+            f"{path} is damaged, so this site takes no writes",
+            "if the other site does not write either: `salt-run hadb.promote force=True`",
+        ) from None
+
+
+def write(datadir: str | Path, role: Role) -> None:
+    """Store a role so that it outlasts a power cut."""
+    files.replace(path_of(datadir), json.dumps(role._asdict()) + "\n", mode=0o600)
+
+
+@contextlib.contextmanager
+def changing() -> Iterator[None]:
+    """Keep the monitor and a command from changing the role at once."""
+    with turn.scope():
+        turn.take(_LOCK, within=_PATIENCE)
+        yield

@@ -1,0 +1,151 @@
+"""Asking both sites' servers, and changing this site's."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from hadb_core.database import db_processes, db_server, db_sql
+from hadb_core.effects import db_client
+from hadb_core.errors import CommandFailed, HadbError
+from hadb_core.process import RunAll, run
+from hadb_core.sites import state
+from hadb_core.sites.link import Link
+from hadb_core.sites.roles import Term
+from hadb_core.sites.state import DATABASE, State
+from hadb_core.waiting import polls
+
+_OWN, _OTHER = 30, 5  # s for an answer
+_ENDING = 60  # s for the clients' sessions to end; one may roll back
+# No such database, or table.
+_NO_TERM = re.compile(r"ERROR (1049|1146) ")
+_WRITING = "SET SESSION TRANSACTION READ WRITE;\n"
+_TABLES = f"""CREATE DATABASE IF NOT EXISTS {DATABASE};
+CREATE TABLE IF NOT EXISTS {DATABASE}.requests
+  (id SERIAL, term BIGINT NOT NULL, asker BIGINT NOT NULL, at BIGINT NOT NULL, PRIMARY KEY (id)) ENGINE = InnoDB;
+CREATE TABLE IF NOT EXISTS {DATABASE}.terms
+  (number BIGINT, writer BIGINT, at TIMESTAMP DEFAULT CURRENT_TIMESTAMP, PRIMARY KEY (number, writer)) ENGINE = InnoDB;
+"""
+_FOLLOW = {
+    # After a time as the writer, the position as a replica is that of long ago.
+    "mariadb": "SET GLOBAL gtid_slave_pos = @@gtid_current_pos;\n"
+    "CHANGE MASTER TO MASTER_USE_GTID = slave_pos, {options};\n",
+    # It would give up after ten tries.
+    "mysql": "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, SOURCE_RETRY_COUNT = 2000000000, {options};\n",
+}
+
+
+class Servers:
+    """This site's server by its socket, and the other's by its VIP. Each method raises CommandFailed."""
+
+    def __init__(self, run_all: RunAll, link: Link) -> None:
+        self._run_all, self.link = run_all, link
+        self._is_mysql = link.flavour == "mysql"
+
+    def own(self) -> State:
+        """Return the state of this site's server."""
+        argv = db_server.local_client(db_client.program(), self.link.socket)
+        return self._state(argv, state.question(self.link.flavour), _OWN)
+
+    def other(self, seconds: int = _OTHER) -> State:
+        """Return that of the other site's."""
+        return self._state(self._remote(state.question(self.link.flavour), seconds), self._login(), seconds)
+
+    def ask_to_hand_over(self, term: Term, own_id: int) -> None:
+        """Leave a request with the other site, which its monitor finds."""
+        row = f"{term.number}, {own_id}, UNIX_TIMESTAMP()"
+        argv = self._remote(f"INSERT INTO {DATABASE}.requests (term, asker, at) VALUES ({row})", _OTHER)
+        run(self._run_all, argv, stdin=self._login(), timeout=_OTHER)
+
+    def close(self) -> None:
+        """Return when no client can commit any more.
+
+        MariaDB lets an account with all privileges write to a read-only server. Its transactions are read-only too, but
+        only in a new session.
+        """
+        self._execute("SET GLOBAL TRANSACTION READ ONLY;\n")
+        self._end_clients()
+        self._execute(f"SET GLOBAL {'super_read_only' if self._is_mysql else 'read_only'} = ON;\n")
+
+    def open(self) -> None:
+        """Let clients write. Those that have come meanwhile have read-only sessions, and have to connect again."""
+        self._execute("SET GLOBAL read_only = OFF;\nSET GLOBAL TRANSACTION READ WRITE;\n")
+        self._end_clients()
+
+    def announce(self, term: Term, own: State) -> None:
+        """Commit a term's row, and no more than that where it is the last commit before a hand-over."""
+        sql = f"{_TABLES if not own.term.number else ''}"
+        sql += f"INSERT INTO {DATABASE}.terms (number, writer) VALUES ({term.number}, {term.writer});\n"
+        if self._is_mysql and own.is_closed:
+            sql = f"SET GLOBAL super_read_only = OFF;\n{sql}SET GLOBAL super_read_only = ON;\n"
+        self._execute(_WRITING + sql)
+
+    def follow(self) -> None:
+        """Replicate from the other site, from where this one's commits end."""
+        link = self.link
+        options = {
+            "HOST": db_sql.text(link.address),
+            "PORT": link.port,
+            "USER": db_sql.text(link.account),
+            "PASSWORD": db_sql.text(link.password),
+            "SSL": 1,
+            "SSL_CA": db_sql.text(link.ca),
+            "SSL_VERIFY_SERVER_CERT": 1,
+            "CONNECT_RETRY": 1,
+            "HEARTBEAT_PERIOD": 1,
+        }
+        prefix = "SOURCE" if self._is_mysql else "MASTER"
+        listed = ", ".join(f"{prefix}_{name} = {value}" for name, value in options.items())
+        change = _FOLLOW[link.flavour].replace("{options}", listed)
+        self._execute(f"{_WRITING}STOP REPLICA;\n{change}START REPLICA;\n", hide=[link.password])
+
+    def stop_receiving(self) -> None:
+        """Take nothing more from the other site, but apply what has arrived."""
+        self._execute(f"{_WRITING}STOP REPLICA IO_THREAD;\n")
+
+    def stop_following(self) -> None:
+        """Forget the other site as a source."""
+        self._execute(f"{_WRITING}STOP REPLICA;\nRESET REPLICA ALL;\n")
+
+    def _end_clients(self) -> None:
+        ending = self._clients()
+        # One may have ended by itself.
+        kills = "".join(f"KILL CONNECTION {session};\n" for session in ending)
+        if ending:
+            run(self._run_all, [*self._local(), "--force"], stdin=kills, answers=(0, 1), timeout=_OWN)
+        if ending and not any(not ending & self._clients() for _ in polls(_ENDING, 0.02)):
+            raise HadbError(f"sessions of clients have not ended within {_ENDING} s; `salt-run hadb.activity`")
+
+    def _clients(self) -> set[int]:
+        lines = run(self._run_all, self._local(), stdin="SHOW PROCESSLIST;\n", timeout=_OWN).out.splitlines()
+        listed = (db_processes.of_row(line.split("\t")) for line in lines)
+        return {
+            one.session
+            for one in listed
+            if one.is_client
+            and one.client != "root@localhost"
+            and one.account not in (self.link.account, "system user")
+            and not one.command.startswith("Binlog Dump")
+        }
+
+    def _local(self) -> list[str]:
+        return db_server.local_client(db_client.program(), self.link.socket, raw=False)
+
+    def _execute(self, sql: str, hide: Sequence[str] = ()) -> None:
+        db_client.execute(self._run_all, sql, self.link.socket, hide=hide)
+
+    def _remote(self, sql: str, seconds: int) -> list[str]:
+        link = self.link
+        argv = db_server.remote_client(db_client.program(), link.address, link.port, seconds, sql)
+        verified = "--ssl-mode=VERIFY_IDENTITY" if self._is_mysql else "--ssl-verify-server-cert"
+        return [*argv, f"--ssl-ca={link.ca}", verified]
+
+    def _login(self) -> str:
+        return db_sql.option_file("client", {"user": self.link.account, "password": self.link.password})
+
+    def _state(self, argv: Sequence[str], stdin: str, seconds: int) -> State:
+        vertical = [*argv, "--vertical", "--column-names"]
+        done = run(self._run_all, vertical, stdin=stdin, answers=(0, 1), timeout=seconds)
+        if done.code and not _NO_TERM.search(done.err):
+            raise CommandFailed(argv[:1], done.code, "", db_server.said(done.err))
+        return state.parse(done.out)
