@@ -6,13 +6,14 @@ import re
 from collections.abc import Sequence
 
 from hadb_core.database import db_processes, db_server, db_sql
+from hadb_core.database.db_sites import DATABASE
 from hadb_core.effects import db_client
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.process import RunAll, run
 from hadb_core.sites import state
 from hadb_core.sites.link import Link
 from hadb_core.sites.roles import Term
-from hadb_core.sites.state import DATABASE, State
+from hadb_core.sites.state import State
 from hadb_core.waiting import polls
 
 _OWN, _OTHER = 30, 5  # s for an answer

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from hadb_core.database.db_sites import DATABASE
 from hadb_core.sites.roles import Term
 
-DATABASE = "hadb_sites"
 REQUEST_LIFE = 20
 """Seconds for which a request to hand over holds. Nothing may happen long after a command has given up."""
 

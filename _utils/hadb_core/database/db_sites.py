@@ -1,0 +1,33 @@
+"""What a server needs to follow another site, and to be followed by it."""
+
+from __future__ import annotations
+
+import zlib
+from typing import Any
+
+ACCOUNT, DATABASE = "hadb_site", "hadb_sites"
+
+
+def server_id(vip: str) -> int:
+    """Return what tells a site's commits from the other's. It is never the 1 of a site without another."""
+    return zlib.crc32(vip.encode()) % (2**31 - 2) + 2
+
+
+def settings(flavour: str, number: int) -> dict[str, Any]:
+    """Return them for the site with this ``server_id``; they are the same in both roles."""
+    # The relay log's own name has the node's in it, which changes with a failover.
+    shared = {"server_id": number, "relay_log": "relay", "relay_log_recovery": "ON"}
+    if flavour == "mysql":
+        return shared | {"gtid_mode": "ON", "enforce_gtid_consistency": "ON", "replica_net_timeout": 5}
+    return shared | {"log_slave_updates": "ON", "gtid_strict_mode": "ON", "slave_net_timeout": 5}
+
+
+def closed(flavour: str) -> dict[str, str]:
+    """Return the settings with which ocf:hadb:server starts a standby."""
+    return {"super_read_only" if flavour == "mysql" else "read_only": "ON", "transaction_read_only": "ON"}
+
+
+def grants(flavour: str) -> dict[str, str]:
+    """Return the privileges of the other site's account, by database."""
+    watching = "REPLICATION CLIENT" if flavour == "mysql" else "SLAVE MONITOR"
+    return {"*": f"REPLICATION SLAVE, {watching}", DATABASE: "SELECT, INSERT"}

@@ -1,0 +1,119 @@
+"""The roles of two sites, on real servers: who takes writes, and that no acknowledged row is lost."""
+
+from __future__ import annotations
+
+import itertools
+
+import pytest
+from chroots import EACH_SERVER
+from database_chroot import Failed
+from scenario.wait import until
+from two_sites import PATIENCE, Side, identity, writing
+
+
+@pytest.fixture(params=EACH_SERVER)
+def pair(request, sites, tmp_path):
+    pem = identity(tmp_path)
+    north, south = (Side(sites(request.param), number, pem) for number in (7, 9))
+    try:
+        for side, other in ((north, south), (south, north)):
+            side.link_to(other.site.port)
+            side.call(f"record.write('/dbmnt/mysql', Role(Term(1, 7), {side is north}, {side is north}))")
+            side.keep()
+        south.wait_for()
+        yield north, south
+    finally:
+        north.stop_keeping()
+        south.stop_keeping()
+
+
+def wait_equal(one, other):
+    until(lambda: one.site.rows() == other.site.rows(), PATIENCE, "their rows differ", 0.2)
+    return set(one.site.rows())
+
+
+def test_planned_promotions_under_a_writer_lose_nothing_and_never_leave_two_writers(pair):
+    north, south = pair
+    with writing(north, south) as taken:
+        for side in (north, south, north, south):
+            side.promote()
+            for one in pair:
+                one.wait_for()
+            until(lambda side=side: taken and taken[-1][1] == side.id, PATIENCE, "it takes no write", 0.1)
+    assert [site for site, _ in itertools.groupby(site for _, site in taken)] == [7, 9, 7, 9]
+    assert wait_equal(north, south) >= {row for row, _ in taken}
+
+
+def test_a_standby_takes_no_write_after_a_crash_and_goes_on(pair):
+    north, south = pair
+    with writing(north, south) as taken:
+        for side in pair:
+            side.cut_power()
+            side.boot()
+            side.keep()
+            south.wait_for()
+    assert {site for _, site in taken} == {7}
+    assert wait_equal(north, south) >= {row for row, _ in taken}
+
+
+def test_a_hand_over_that_is_cut_off_after_its_decision_ends_by_itself(pair):
+    north, south = pair
+    north.stop_keeping()
+    assert north.takes(1)
+    north.call("record.write('/dbmnt/mysql', Role(Term(2, 9), False, True))")
+    north.cut_power()
+    north.boot()
+    assert not north.takes(2) and not south.takes(2)
+    north.keep()
+    until(lambda: south.takes(3), PATIENCE, "the standby does not take over", 0.2)
+    assert wait_equal(north, south) == {1, 3}
+
+
+def test_a_lost_source_needs_the_operators_word_and_returns_as_the_standby(pair):
+    north, south = pair
+    assert north.takes(1) and wait_equal(north, south)
+    north.cut_power()
+    assert "the source does not answer" in south.wait_for("site-silent")["site-silent"]
+    with pytest.raises(Failed, match="force=True"):
+        south.promote()
+    assert south.promote(force=True)["is_forced"] and south.takes(2)
+    north.boot()
+    assert not north.takes(3)
+    north.keep()
+    assert wait_equal(north, south) == {1, 2}
+    north.promote()
+    assert north.takes(4) and not south.takes(5) and wait_equal(north, south) == {1, 2, 4}
+
+
+def test_an_old_source_with_commits_of_its_own_keeps_them_and_does_not_follow(pair):
+    north, south = pair
+    south.site.query("STOP REPLICA")
+    assert "a thread was stopped" in north.wait_for("standby-stopped")["standby-stopped"]
+    assert north.takes(1)
+    north.cut_power()
+    south.promote(force=True)
+    assert south.takes(2) and south.takes(3)
+    north.boot()
+    north.keep()
+    north.wait_for("standby-diverged")
+    assert not north.takes(4) and (north.site.rows(), south.site.rows()) == ([1], [2, 3])
+    with pytest.raises(Failed, match="commits that the other lacks"):
+        north.promote()
+
+
+def test_both_sites_tell_of_an_error_without_its_values(pair):
+    north, south = pair
+    unlock = ["SET GLOBAL super_read_only = OFF"] * (south.site.flavour == "mysql")
+    south.site.query(
+        *unlock, "SET SESSION TRANSACTION READ WRITE", "SET sql_log_bin = 0", "INSERT INTO shop.sold VALUES (4711, 0)"
+    )
+    assert north.takes(4711)
+    for side in pair:
+        assert "4711" not in side.wait_for("standby-stopped")["standby-stopped"].replace("end_log_pos 4711", "")
+
+
+def test_a_source_with_another_certificate_is_not_believed(pair, tmp_path):
+    north, south = pair
+    (south.site.work / "etc/foreign.pem").write_text(identity(tmp_path))
+    south.link_to(north.site.port, ca="/etc/hadb/foreign.pem")
+    assert "SSL" in south.wait_for("site-silent")["site-silent"]

@@ -1,0 +1,141 @@
+"""Two servers in chroots as the sites of a pair, with hadb's own code for their roles."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import json
+import signal
+import subprocess
+import threading
+
+import pymysql
+from database_chroot import Failed
+from scenario.wait import until
+
+from hadb_core.database import db_sites
+
+PASSWORD, PATIENCE = "lab-only 'site'", 60
+_CALL = """
+import json, sys
+from hadb_core.errors import HadbError
+from hadb_core.process import directly
+from hadb_core.sites import health, keeper, link, promotion, record, servers, start
+from hadb_core.sites.roles import Role, Term
+both = servers.Servers(directly, link.read())
+try:
+    print(json.dumps({"value": eval(sys.argv[1])}))
+except HadbError as error:
+    print(json.dumps({"error": str(error)}))
+"""
+_KEEP = """
+import contextlib, time
+from hadb_core.errors import HadbError
+from hadb_core.process import directly
+from hadb_core.sites import keeper, link, servers
+while True:
+    try:
+        keeper.keep(servers.Servers(directly, link.read()), print)
+    except HadbError as error:
+        print(error, flush=True)
+    time.sleep(0.3)
+"""
+
+
+class Side:
+    """One site. Its ``keeper`` stands for the monitor."""
+
+    def __init__(self, site, number, identity):
+        self.site, self.id, self._keeper = site, number, None
+        (site.work / "etc/site.pem").write_text(identity)
+        tls = dict.fromkeys(("ssl_cert", "ssl_key", "ssl_ca"), "/etc/hadb/site.pem")
+        self.settings = {**db_sites.settings(site.flavour, number), **tls}
+        site.restart(**self.settings)
+        # Each has made its tables by itself, as if both came from one backup.
+        site.query(
+            "CREATE USER nova@'%'",
+            "GRANT ALL ON *.* TO nova@'%'",
+            f"CREATE USER hadb_site@'%' IDENTIFIED BY {PASSWORD!r} REQUIRE SSL",
+            *(f"GRANT {rights} ON {on}.* TO hadb_site@'%'" for on, rights in db_sites.grants(site.flavour).items()),
+            "RESET MASTER" if site.flavour == "mariadb" else "RESET BINARY LOGS AND GTIDS",
+        )
+
+    def link_to(self, port, **more):
+        said = {"address": "127.0.0.1", "port": port, "account": "hadb_site", "password": PASSWORD}
+        said |= {"ca": "/etc/hadb/site.pem", "flavour": self.site.flavour, "socket": "/run/mysqld/mysqld.sock"}
+        (self.site.work / "etc/other-site.json").write_text(json.dumps(said | {"datadir": "/dbmnt/mysql"} | more))
+
+    def call(self, expression):
+        python = ["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", _CALL, expression]
+        done = self.site.run(python, check=False)
+        assert not done.returncode, done.stderr
+        assert PASSWORD not in done.stdout
+        if "error" in (answer := json.loads(done.stdout)):
+            raise Failed("HadbError", answer["error"])
+        return answer["value"]
+
+    def promote(self, force=False):
+        return self.call(f"promotion.promote(both, {force}, False, lambda _: None)")
+
+    def findings(self):
+        sight = "keeper.look(both, record.read('/dbmnt/mysql'))"
+        return self.call(f"{{one.code: one.found for one in health.findings({sight}, 'there')}}")
+
+    def wait_for(self, *codes):
+        return until(
+            lambda: list(found := self.findings()) == list(codes) and (found or True), PATIENCE, self.findings, 0.3
+        )
+
+    def keep(self):
+        self._keeper = contextlib.ExitStack()
+        self._keeper.enter_context(self.site.running("python3", "-B", "-c", _KEEP))
+
+    def stop_keeping(self):
+        if self._keeper:
+            self._keeper.close()
+
+    def cut_power(self):
+        self.stop_keeping()
+        self.site.kill(signal.SIGKILL)
+
+    def boot(self):
+        """Start the server as ocf:hadb:server does, without the keeper."""
+        closed = {} if self.call("start.may_write('/dbmnt/mysql')") else db_sites.closed(self.site.flavour)
+        self.site.set(**self.settings, **closed)
+        self.site.start()
+
+    def takes(self, row):
+        """Return whether a client with all privileges has the commit of a row acknowledged."""
+        try:
+            with pymysql.connect(host="127.0.0.1", port=self.site.port, user="nova", autocommit=True) as client:
+                client.cursor().execute(f"INSERT INTO shop.sold (id) VALUES ({row})")
+        except pymysql.Error:
+            return False
+        return True
+
+
+def identity(folder):
+    """Return a key with its certificate for 127.0.0.1, which is its own authority."""
+    words = "req -x509 -newkey rsa:2048 -nodes -subj /CN=site -addext subjectAltName=IP:127.0.0.1 -keyout -"
+    return subprocess.run(["openssl", *words.split()], capture_output=True, text=True, check=True, cwd=folder).stdout
+
+
+@contextlib.contextmanager
+def writing(*sides):
+    """Offer numbered rows to each site in turn, and give the list of (row, site's id) that were acknowledged."""
+    taken, is_over = [], threading.Event()
+
+    def write():
+        for row, side in enumerate(itertools.cycle(sides), 1000):
+            if is_over.is_set():
+                return
+            if side.takes(row):
+                taken.append((row, side.id))
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        yield taken
+    finally:
+        is_over.set()
+        writer.join()
