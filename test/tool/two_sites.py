@@ -15,7 +15,7 @@ from scenario.wait import until
 
 from hadb_core.database import db_sites
 
-PASSWORD, PATIENCE = "lab-only 'site'", 60
+PASSWORD, PATIENCE = "lab-only 'site'", 30
 _CALL = """
 import json, sys
 from hadb_core.errors import HadbError
@@ -35,7 +35,7 @@ from hadb_core.process import directly
 from hadb_core.sites import keeper, link, servers
 while True:
     try:
-        keeper.keep(servers.Servers(directly, link.read()), print)
+        keeper.keep(servers.Servers(directly, link.read()), lambda line: print(line, flush=True))
     except HadbError as error:
         print(error, flush=True)
     time.sleep(0.3)

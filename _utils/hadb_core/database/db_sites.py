@@ -19,12 +19,17 @@ def settings(flavour: str, number: int) -> dict[str, Any]:
     shared = {"server_id": number, "relay_log": "relay", "relay_log_recovery": "ON"}
     if flavour == "mysql":
         return shared | {"gtid_mode": "ON", "enforce_gtid_consistency": "ON", "replica_net_timeout": 5}
-    return shared | {"log_slave_updates": "ON", "gtid_strict_mode": "ON", "slave_net_timeout": 5}
+    # See `closed`. Only one thread runs that statement.
+    applying = {"init_slave": "SET SESSION TRANSACTION READ WRITE", "slave_parallel_threads": 0}
+    return shared | applying | {"log_slave_updates": "ON", "gtid_strict_mode": "ON", "slave_net_timeout": 5}
 
 
 def closed(flavour: str) -> dict[str, str]:
-    """Return the settings with which ocf:hadb:server starts a standby."""
-    return {"super_read_only" if flavour == "mysql" else "read_only": "ON", "transaction_read_only": "ON"}
+    """Return the settings with which ocf:hadb:server starts a standby.
+
+    MariaDB lets an account with all privileges write to a read-only server, so its transactions are read-only too.
+    """
+    return {"super_read_only": "ON"} if flavour == "mysql" else {"read_only": "ON", "transaction_read_only": "ON"}
 
 
 def grants(flavour: str) -> dict[str, str]:

@@ -14,7 +14,7 @@ from hadb_core.sites.roles import Role, Term
 
 # ocf:hadb:server knows this name too.
 _NAME = ".hadb-role"
-_LOCK = Path("/run/hadb/role.lock")
+_LOCK = Path("/run/hadb-role.lock")
 _PATIENCE = 60  # s
 
 
@@ -49,5 +49,5 @@ def write(datadir: str | Path, role: Role) -> None:
 def changing() -> Iterator[None]:
     """Keep the monitor and a command from changing the role at once."""
     with turn.scope():
-        turn.take(_LOCK, within=_PATIENCE)
+        turn.take(_LOCK, within=_PATIENCE, poll=0.02)
         yield

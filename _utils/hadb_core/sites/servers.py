@@ -59,19 +59,18 @@ class Servers:
         run(self._run_all, argv, stdin=self._login(), timeout=_OTHER)
 
     def close(self) -> None:
-        """Return when no client can commit any more.
-
-        MariaDB lets an account with all privileges write to a read-only server. Its transactions are read-only too, but
-        only in a new session.
-        """
-        self._execute("SET GLOBAL TRANSACTION READ ONLY;\n")
+        """Return when no client can commit any more. A session that has locked a table would hold that up."""
+        if not self._is_mysql:
+            # It holds only for new sessions.
+            self._execute("SET GLOBAL TRANSACTION READ ONLY;\n")
         self._end_clients()
         self._execute(f"SET GLOBAL {'super_read_only' if self._is_mysql else 'read_only'} = ON;\n")
 
     def open(self) -> None:
-        """Let clients write. Those that have come meanwhile have read-only sessions, and have to connect again."""
+        """Let clients write. Those that have come to MariaDB meanwhile have read-only sessions, which are ended."""
         self._execute("SET GLOBAL read_only = OFF;\nSET GLOBAL TRANSACTION READ WRITE;\n")
-        self._end_clients()
+        if not self._is_mysql:
+            self._end_clients()
 
     def announce(self, term: Term, own: State) -> None:
         """Commit a term's row, and no more than that where it is the last commit before a hand-over."""
