@@ -107,6 +107,7 @@ def restore(
     undo: bool = False,
     allow_damaged: bool = False,
     remove: bool = False,
+    standby: bool = False,
 ) -> dict[str, Any]:
     """
     Restore all or some databases from a backup, to any point in time.
@@ -134,6 +135,8 @@ def restore(
         Go on although the result will not be exact. The refusal says what would be lost.
     remove
         Drop the old tables that a restore of single databases has kept under ``name``.
+    standby
+        Seed this site, a standby, from its source's newest backup. It takes only ``replace`` and ``test``.
 
     A restore is prepared and tested beside the live data. The downtime is one restart of the server, or for single
     databases one ``RENAME TABLE``. The result shows the tables and rows of each database, before and after.
@@ -155,6 +158,8 @@ def restore(
         raise Refused(
             "`remove` takes only the name of kept databases", "`salt-run hadb.backup test=True` lists them"
         )
+    if standby and (name or undo or remove or goal or database != "*"):
+        raise Refused("`standby` takes no backup, time or database", "`salt-run hadb.restore standby=True`")
     pair = Pair(__opts__, cluster)
     directory, node, server = _directory(pair), pair.with_volume, pair.settings["database"]
     if not node:
@@ -162,6 +167,11 @@ def restore(
     socket, config, datadir = server["socket"], server["config_file"], server["datadir"]
     mount_point = pair.settings["storage"]["filesystem"]["mount_point"]
     verb = "Would restore" if test else "Restored"
+    if standby:
+        with _if_interrupted(_INTACT):
+            seeded = pair.watch(sites.seed, node)(replace=replace, test=test)
+        told = {key: value for key, value in seeded.items() if key != "name" and value}
+        return {"result": f"{verb} backup {seeded['name']} of the source on {node}", **told}
     if goal and not isinstance(goal, str):
         _refuse_lesser(pair, node, goal)
     if remove:

@@ -14,6 +14,7 @@ from hadb_core.ops import server, server_instance
 from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.pillar import access
 from hadb_core.plan import Plan, Step
+from hadb_core.sites import record
 from hadb_minion import host
 
 __virtualname__ = "dbinstance"
@@ -134,6 +135,13 @@ def content_present(
     }
     try:
         target = access.wanted(wanted, here.pillar)
+        if (role := record.read(name)) and not role.is_writer:
+            return {
+                "name": name,
+                "result": True,
+                "changes": {},
+                "comment": "A standby has those of its source",
+            }
         if __opts__["test"] and not server.ping(here, socket, name):
             place = server_instance.place(name, mount_point)
             return converge(

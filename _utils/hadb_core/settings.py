@@ -245,6 +245,21 @@ class Backup(_Backup, total=False):
     offsite: Offsite
 
 
+class _OtherSite(TypedDict):
+    begins_as: str
+    cluster_name: str
+    address: str
+    nodes: list[str]
+    password: str
+
+
+class OtherSite(_OtherSite, total=False):
+    """A second cluster, of which one is the standby of the other. Both have this section."""
+
+    port: int
+    backups: str
+
+
 class _Vip(TypedDict):
     address: str
     prefix_length: int
@@ -357,3 +372,4 @@ class Document(_Document, total=False):
     """Everything under the pillar key `hadb`."""
 
     saltenv: str
+    other_site: OtherSite

@@ -10,4 +10,5 @@ include:
   - hadb.database.config
   - hadb.database.backup
   - hadb.database.offsite
+  - hadb.database.other_site
 {% endcall %}

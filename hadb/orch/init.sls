@@ -62,6 +62,9 @@
 {% if hadb.fencing.reservations %}
 {{ check("LUNs are reserved for that node", "hadb.proven", proof="reservations", within=30) }}
 {% endif %}
+{% if hadb.other_site is defined %}
+{{ step("a standby has the data of its source", both, "hadb.cluster.seed") }}
+{% endif %}
 {{ check("clients reach the database through every VIP", "hadb.proven", always=True, proof="clients", within=30) }}
 {% endif %}
 {% endif %}

@@ -105,11 +105,16 @@ def test_both_sites_tell_of_an_error_without_its_values(pair):
     north, south = pair
     unlock = ["SET GLOBAL super_read_only = OFF"] * (south.site.flavour == "mysql")
     south.site.query(
-        *unlock, "SET SESSION TRANSACTION READ WRITE", "SET sql_log_bin = 0", "INSERT INTO shop.sold VALUES (4711, 0)"
+        *unlock,
+        "SET SESSION TRANSACTION READ WRITE",
+        "SET sql_log_bin = 0",
+        "INSERT INTO shop.sold VALUES (4711, 0)",
     )
     assert north.takes(4711)
     for side in pair:
-        assert "4711" not in side.wait_for("standby-stopped")["standby-stopped"].replace("end_log_pos 4711", "")
+        assert "4711" not in side.wait_for("standby-stopped")["standby-stopped"].replace(
+            "end_log_pos 4711", ""
+        )
 
 
 def test_a_source_with_another_certificate_is_not_believed(pair, tmp_path):

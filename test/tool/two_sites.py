@@ -56,14 +56,23 @@ class Side:
             "CREATE USER nova@'%'",
             "GRANT ALL ON *.* TO nova@'%'",
             f"CREATE USER hadb_site@'%' IDENTIFIED BY {PASSWORD!r} REQUIRE SSL",
-            *(f"GRANT {rights} ON {on}.* TO hadb_site@'%'" for on, rights in db_sites.grants(site.flavour).items()),
+            *(
+                f"GRANT {rights} ON {on}.* TO hadb_site@'%'"
+                for on, rights in db_sites.grants(site.flavour).items()
+            ),
             "RESET MASTER" if site.flavour == "mariadb" else "RESET BINARY LOGS AND GTIDS",
         )
 
     def link_to(self, port, **more):
         said = {"address": "127.0.0.1", "port": port, "account": "hadb_site", "password": PASSWORD}
-        said |= {"ca": "/etc/hadb/site.pem", "flavour": self.site.flavour, "socket": "/run/mysqld/mysqld.sock"}
-        (self.site.work / "etc/other-site.json").write_text(json.dumps(said | {"datadir": "/dbmnt/mysql"} | more))
+        said |= {
+            "ca": "/etc/hadb/site.pem",
+            "flavour": self.site.flavour,
+            "socket": "/run/mysqld/mysqld.sock",
+        }
+        (self.site.work / "etc/other-site.json").write_text(
+            json.dumps(said | {"datadir": "/dbmnt/mysql"} | more)
+        )
 
     def call(self, expression):
         python = ["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", _CALL, expression]
@@ -83,7 +92,10 @@ class Side:
 
     def wait_for(self, *codes):
         return until(
-            lambda: list(found := self.findings()) == list(codes) and (found or True), PATIENCE, self.findings, 0.3
+            lambda: list(found := self.findings()) == list(codes) and (found or True),
+            PATIENCE,
+            self.findings,
+            0.3,
         )
 
     def keep(self):
@@ -107,7 +119,9 @@ class Side:
     def takes(self, row):
         """Return whether a client with all privileges has the commit of a row acknowledged."""
         try:
-            with pymysql.connect(host="127.0.0.1", port=self.site.port, user="nova", autocommit=True) as client:
+            with pymysql.connect(
+                host="127.0.0.1", port=self.site.port, user="nova", autocommit=True
+            ) as client:
                 client.cursor().execute(f"INSERT INTO shop.sold (id) VALUES ({row})")
         except pymysql.Error:
             return False
@@ -117,7 +131,9 @@ class Side:
 def identity(folder):
     """Return a key with its certificate for 127.0.0.1, which is its own authority."""
     words = "req -x509 -newkey rsa:2048 -nodes -subj /CN=site -addext subjectAltName=IP:127.0.0.1 -keyout -"
-    return subprocess.run(["openssl", *words.split()], capture_output=True, text=True, check=True, cwd=folder).stdout
+    return subprocess.run(
+        ["openssl", *words.split()], capture_output=True, text=True, check=True, cwd=folder
+    ).stdout
 
 
 @contextlib.contextmanager

@@ -8,9 +8,9 @@ from typing import Any
 ACCOUNT, DATABASE = "hadb_site", "hadb_sites"
 
 
-def server_id(vip: str) -> int:
+def server_id(cluster: str) -> int:
     """Return what tells a site's commits from the other's. It is never the 1 of a site without another."""
-    return zlib.crc32(vip.encode()) % (2**31 - 2) + 2
+    return zlib.crc32(cluster.encode()) % (2**31 - 2) + 2
 
 
 def settings(flavour: str, number: int) -> dict[str, Any]:
@@ -29,7 +29,11 @@ def closed(flavour: str) -> dict[str, str]:
 
     MariaDB lets an account with all privileges write to a read-only server, so its transactions are read-only too.
     """
-    return {"super_read_only": "ON"} if flavour == "mysql" else {"read_only": "ON", "transaction_read_only": "ON"}
+    return (
+        {"super_read_only": "ON"}
+        if flavour == "mysql"
+        else {"read_only": "ON", "transaction_read_only": "ON"}
+    )
 
 
 def grants(flavour: str) -> dict[str, str]:

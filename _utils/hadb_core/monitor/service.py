@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 from functools import partial
+from typing import TYPE_CHECKING
 
 from hadb_core import notices, space
 from hadb_core.checks import listing, table
@@ -29,6 +30,9 @@ from hadb_core.monitor.vips import VipProbe
 from hadb_core.notices import BAD
 from hadb_core.process import directly
 
+if TYPE_CHECKING:
+    from hadb_core.monitor.other_site import OtherSite
+
 # Sessions that wait to write to the error log keep their connections.
 _NOT_SERVED = ("server-silent", "commits-stalled", "connections-full")
 _RETRY = 5  # s after an action has failed
@@ -47,6 +51,7 @@ class Monitor:
         self._segments = network.segments(here)
         self._clients = clients.Clients(here, self._segments)
         self._server = Server(here)
+        self._other_site = _other_site(here)
         self._checks = Schedule(here)
         self._vips = VipProbe(here)
         self._own_port = own_port.OwnPort(here)
@@ -76,6 +81,7 @@ class Monitor:
             *(forwarder.run for forwarder in self._clients.forwarders.values()),
             self._server.run,
             self._server.disk.run,
+            *([self._other_site.run] if self._other_site else []),
             self._vips.run,
             self._own_port.run,
             self._fence_test.run,
@@ -155,7 +161,7 @@ class Monitor:
             self._system_disk.finding(),
             *(segment.finding() for segment in segments),
             *(conflict for segment in segments for conflict in segment.conflicts()),
-            *(self._server.findings() if has_volume else [self._vips.finding()]),
+            *(self._of_database() if has_volume else [self._vips.finding()]),
             self._own_port.finding(),
             self._clients.unheard_peer(),
             *checked,
@@ -169,6 +175,13 @@ class Monitor:
             found=[one for one in found if one],
             hung_writes=self._clients.findings(),
         )
+
+    def _of_database(self) -> list[Finding]:
+        found, other_site = self._server.findings(), self._other_site
+        if not other_site:
+            return found
+        is_standby = other_site.is_standby
+        return [*(one for one in found if one.code != "read-only" or not is_standby), *other_site.findings()]
 
     def _reach(self, is_stalled: bool) -> reach.Reach:
         is_blind = self._link.state == reach.OK and not all(one.witnesses for one in self._segments)
@@ -197,6 +210,7 @@ class Monitor:
             ),
             **space.gauges("volume", notes.forecast if has_volume else None),
             **self._server.gauges(),
+            **(self._other_site.gauges() if self._other_site else {}),
             **listing.gauges(found, has_volume),
         }
 
@@ -215,6 +229,15 @@ class Monitor:
                     print(error, flush=True)
                     time.sleep(_RETRY)
             self._acted_at = self._node.now
+
+
+def _other_site(here: node.Node) -> OtherSite | None:
+    if not here.database.get("has_other_site"):
+        return None
+    # Only now: the monitor's memory is locked, and most sites are alone.
+    from hadb_core.monitor.other_site import OtherSite
+
+    return OtherSite(here)
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ from hadb_core.host import Host, remote
 from hadb_core.ops.server import SOCKET
 from hadb_core.pillar import access as pillar_access
 from hadb_core.settings import Document
+from hadb_core.sites import record
 
 
 def databases(host: Host, socket: str = SOCKET) -> dict[str, db_facts.Encoding]:
@@ -51,6 +52,8 @@ def access(host: Host, apply: bool = False, close: str | Sequence[str] = ()) -> 
         Accounts whose access may be closed although it is in use.
     """
     document, server = _valid_pillar_and_server(host)
+    if apply:
+        record.refuse_standby(document["database"]["datadir"])
     target = pillar_access.wanted(document["database"], host.pillar)
     warnings: list[Finding] = []
     if close:
@@ -92,7 +95,8 @@ def findings(host: Host) -> list[db_audit.Fault]:
         *db_audit.undone(survey.access.changes),
         *server.findings(survey, _vip_addresses(document)),
     ]
-    rehearsed = list(server.rehearsal()) if survey.target.has_admin else []
+    role = record.read(document["database"]["datadir"])
+    rehearsed = list(server.rehearsal()) if survey.target.has_admin and (not role or role.is_writer) else []
     return db_audit.faults(found, rehearsed, db_config.wanted(document))
 
 

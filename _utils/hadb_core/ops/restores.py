@@ -20,6 +20,7 @@ from hadb_core.host import Host, remote
 from hadb_core.ops import database_restores
 from hadb_core.ops import server as server_ops
 from hadb_core.pillar import access
+from hadb_core.sites import record
 
 
 @remote("dbbackup.restore")
@@ -41,6 +42,7 @@ def restore(
     allow_damaged: bool = False,
 ) -> Restored:
     """Stage a backup and its binlogs beside the live data directory, and exchange the two."""
+    record.refuse_standby(datadir)
     goal = timelines.goal(until)
     server = _managed_server(host, datadir, mount_point, socket)
     live_tables = trial.tables(host.run_all, socket) if db_client.ping(host.run_all, socket) else None
@@ -83,6 +85,7 @@ def undo(
     remove: bool = False,
 ) -> Undone:
     """Bring back the data directory that the last restore has replaced, or the databases that ``dump`` names."""
+    record.refuse_standby(datadir)
     turn.take(Path(settings.LOCK), within=0)
     if remove:
         return database_restores.remove_kept(host, str(dump), socket, test)

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import Any
 
 from hadb_core import secret_values
-from hadb_core.database import db_accounts, db_content
+from hadb_core.database import db_accounts, db_content, db_sites
 from hadb_core.errors import Invalid, Refused
-from hadb_core.pillar import document
+from hadb_core.pillar import document, other_site
 
 
 def wanted(database: Mapping[str, Any], pillar: Mapping[str, Any]) -> db_content.Wanted:
@@ -23,9 +23,12 @@ def wanted(database: Mapping[str, Any], pillar: Mapping[str, Any]) -> db_content
     faults: list[str] = []
     for account in target.accounts:
         passwords = {}
+        where = (
+            other_site.KEY if account.name == db_sites.ACCOUNT else f"{db_content.ACCOUNTS}:{account.name}"
+        )
         for key in ("password", "old_password"):
             try:
-                passwords[key] = document.secret(pillar, f"{db_content.ACCOUNTS}:{account.name}:{key}")
+                passwords[key] = document.secret(pillar, f"{where}:{key}")
             except Invalid as error:
                 faults += error.faults if key == "password" else ()
         examples = tuple(key for key, one in passwords.items() if secret_values.is_example(one))

@@ -11,7 +11,7 @@ from typing import Any
 from hadb_core import timeouts
 from hadb_core.database import db_binlog, db_tls
 from hadb_core.pacemaker.cib_values import old_property_name
-from hadb_core.pillar import server_settings
+from hadb_core.pillar import other_site, server_settings
 
 _USUAL_IPV6_PREFIX = 64
 # Debian 12 has one package for all fence agents. Since 13 each has its own, called as the agent, but for these.
@@ -90,6 +90,8 @@ def defaults(ours: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any
             **(_IN_THE_ROOT if chosen.get("datadir") == mount_point else {}),
         }
         changed["database"] = {**database, "settings": server_settings.matched({**own, **logged}, settings)}
+        if _mapping(given, "other_site"):
+            changed["database"] = other_site.defaults(changed["database"], given)
         if any(_version(vip.get("address")) == 6 for vip in _values(given, "vips")):
             # The server's word for both protocols; 0.0.0.0 is deaf to IPv6.
             changed["database"]["bind_address"] = "*"

@@ -12,7 +12,14 @@ from hadb_core.corosync import corosync_wanted
 from hadb_core.database import db_content
 from hadb_core.errors import Invalid
 from hadb_core.fencing import ipmi_access
-from hadb_core.pillar import account_faults, interfaces, network_faults, property_faults, setting_faults
+from hadb_core.pillar import (
+    account_faults,
+    interfaces,
+    network_faults,
+    other_site,
+    property_faults,
+    setting_faults,
+)
 from hadb_core.pillar.document import layers, not_for_one_run, redacted
 from hadb_core.pillar.key_faults import missing
 from hadb_core.pillar.schema import SCHEMA
@@ -106,6 +113,7 @@ def _unfit(document: Document) -> Iterator[str]:
     yield from _paths(document)
     yield from _database(document["database"])
     yield from _backup(document)
+    yield from other_site.faults(document)
     yield from _reservations(document)
     yield from _sbd(document)
     yield from _one_bmc(document["nodes"])

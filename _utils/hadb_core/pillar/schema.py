@@ -10,7 +10,7 @@ name a secret. A secret outside its place is refused, unless the value has ``tak
 
 from __future__ import annotations
 
-from hadb_core.pillar.schema_database import BACKUP, DATABASE
+from hadb_core.pillar.schema_database import BACKUP, DATABASE, OTHER_SITE
 from hadb_core.pillar.schema_kinds import (
     Schema,
     address,
@@ -469,6 +469,7 @@ SCHEMA: Schema = {
             "storage": STORAGE,
             "database": DATABASE,
             "backup": BACKUP,
+            "other_site": OTHER_SITE,
             "vips": mapping("The VIPs.", VIP, minProperties=1, maxProperties=20)
             | {"example": {"nova": {"address": "10.20.0.50", "prefix_length": 24, "interface": "eth0"}}},
             "fencing": FENCING,

@@ -260,3 +260,24 @@ BACKUP = record(
         "offsite": OFFSITE,
     },
 )
+
+OTHER_SITE = record(
+    "A second cluster, of which one is the standby of the other. Both have this section.",
+    {
+        "begins_as": choice(
+            "This site's first role. From then on the role is stored with the data.", "source", "standby"
+        ),
+        "cluster_name": name("The other cluster's name.", "south"),
+        "address": address("A VIP of the other site, which its certificate is valid for.", "10.30.0.50"),
+        "port": number("The other server's port; default: that of this one.", 1, 65535),
+        "nodes": listing(
+            "The addresses of its nodes.", address("An address.", "10.30.0.11"), minItems=1, maxItems=20
+        ),
+        "password": secret("Of the account `hadb_site`; the same at both sites.", 32),
+        "backups": path(
+            "Where the other site's backups are on this site's nodes; default: the backup directory.",
+            "/backup-north",
+        ),
+    },
+    ("begins_as", "cluster_name", "address", "nodes", "password"),
+)

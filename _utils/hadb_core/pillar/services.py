@@ -43,6 +43,7 @@ def settings(document: Mapping[str, Any], node: str) -> dict[str, Any]:
         | {"node_addresses": {name: one["address"] for name, one in document["nodes"].items()}}
         # Not at the top: after a downgrade, 1.3.0 would fail on a key there that it does not know.
         | {"cluster": document["cluster_name"]}
+        | ({"has_other_site": True} if "other_site" in document else {})
         | ({"tls": True} if "tls" in database else {}),
         "backup": _of_backups(document),
         "vips": {name: [vip["address"], nics[vip["interface"]]] for name, vip in vips.items()},

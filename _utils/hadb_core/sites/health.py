@@ -26,7 +26,8 @@ def findings(sight: Sight, address: str) -> Iterator[Finding]:
         yield finding(
             "site-silent",
             f"the {what} does not answer at {address}: {sight.silence}",
-            "`salt-run hadb.status` there" + ("" if role.is_writer else "; if it is lost, `salt-run hadb.promote`"),
+            "`salt-run hadb.status` there"
+            + ("" if role.is_writer else "; if it is lost, `salt-run hadb.promote`"),
         )
     elif role.is_writer and not other.is_closed and other.term.number:
         yield finding(
@@ -35,7 +36,13 @@ def findings(sight: Sight, address: str) -> Iterator[Finding]:
             "`salt-run hadb.promote force=True` at the site that is to go on",
         )
     elif not role.is_writer and other.is_closed:
-        yield finding("no-writer", "neither site takes writes", "`salt-run hadb.promote` at the one that is to")
+        yield finding(
+            "no-writer", "neither site takes writes", "`salt-run hadb.promote` at the one that is to"
+        )
+    elif not (other if role.is_writer else sight.own).term.number:
+        yield finding(
+            "standby-stopped", "the standby has no data yet", "`salt-run state.orchestrate hadb.orch` there"
+        )
     elif lacking := sight.unreplicated:
         yield finding(
             "standby-diverged",
@@ -52,7 +59,9 @@ def findings(sight: Sight, address: str) -> Iterator[Finding]:
         )
     elif (channel.lag or 0) >= LAGGING:
         yield finding(
-            "standby-behind", f"the standby is more than {LAGGING} s behind", "`salt-run hadb.activity` at both sites"
+            "standby-behind",
+            f"the standby is more than {LAGGING} s behind",
+            "`salt-run hadb.activity` at both sites",
         )
 
 

@@ -28,7 +28,13 @@ class Sight(NamedTuple):
     @property
     def unreplicated(self) -> list[str]:
         """The GTIDs that only this site has, once the other writes in the term that is stored here."""
-        if self.role.is_writer or not self.other or self.other.is_closed or self.other.term < self.role.term:
+        if (
+            self.role.is_writer
+            or not self.own.term.number
+            or not self.other
+            or self.other.is_closed
+            or self.other.term < self.role.term
+        ):
             return []
         return state.beyond(self.own.commits, self.other.commits)
 
@@ -71,7 +77,8 @@ def conform(servers: Servers, sight: Sight) -> None:
         servers.announce(role.term, own)
     if role.is_writer and own.is_closed:
         servers.open()
-    is_other_writing = other and other.term >= role.term and not other.is_closed
+    # A site that has not been seeded has no term.
+    is_other_writing = own.term.number and other and other.term >= role.term and not other.is_closed
     # Only a server that has been closed before it was asked has named all its commits.
     if not (role.is_writer or own.channel or sight.unreplicated) and is_other_writing and sight.own.is_closed:
         servers.follow()

@@ -65,7 +65,9 @@ def _refuse_unfit(sight: Sight) -> None:
     if lacking := sight.unreplicated:
         raise Refused(f"this site has commits that the other lacks: {', '.join(lacking)}", _STATUS)
     if not (channel and channel.is_applying and channel.is_trying):
-        raise Refused(f"this site does not follow the other: {channel.error if channel else 'not yet'}", _STATUS)
+        raise Refused(
+            f"this site does not follow the other: {channel.error if channel else 'not yet'}", _STATUS
+        )
     if not (sight.own.passes_on and sight.other and sight.other.passes_on):
         raise Refused(
             "a server does not yet write to its binlog what it replicates",

@@ -32,12 +32,20 @@ def read(datadir: str | Path) -> Role | None:
         return None
     try:
         said = json.loads(untrusted.text(path))
-        return Role(Term(*map(int, said["term"])), said["is_writer"] is True, said["is_announced_here"] is True)
+        return Role(
+            Term(*map(int, said["term"])), said["is_writer"] is True, said["is_announced_here"] is True
+        )
     except (ValueError, TypeError, KeyError):
         raise Refused(
             f"{path} is damaged, so this site takes no writes",
             "if the other site does not write either: `salt-run hadb.promote force=True`",
         ) from None
+
+
+def refuse_standby(datadir: str | Path) -> None:
+    """Raise Refused on a standby, whose data only its source changes."""
+    if (role := read(datadir)) and not role.is_writer:
+        raise Refused("this site is the standby", "run this at the source, or `salt-run hadb.promote` first")
 
 
 def write(datadir: str | Path, role: Role) -> None:

@@ -55,7 +55,9 @@ def due(role: Role, seen: Seen, own_id: int, other_id: int) -> tuple[Change, Rol
     if newest.number > role.term.number and newest.writer != own_id:
         return Change.SUPERSEDED, Role(newest, is_writer=False)
     if role.is_writer and seen.is_asked_to_hand_over:
-        return Change.HAND_OVER, Role(following(role, seen, other_id), is_writer=False, is_announced_here=True)
+        return Change.HAND_OVER, Role(
+            following(role, seen, other_id), is_writer=False, is_announced_here=True
+        )
     # Not without the other's word: it may have been promoted again since, while this site was away.
     if not role.is_writer and seen.own.number > role.term.number and seen.other == seen.own:
         return Change.TAKE_OVER, Role(seen.own, is_writer=True, is_announced_here=True)

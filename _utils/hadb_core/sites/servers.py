@@ -29,7 +29,7 @@ CREATE TABLE IF NOT EXISTS {DATABASE}.terms
 """
 _FOLLOW = {
     # After a time as the writer, the position as a replica is that of long ago.
-    "mariadb": "SET GLOBAL gtid_slave_pos = @@gtid_current_pos;\n"
+    "mariadb": "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos;\n"
     "CHANGE MASTER TO MASTER_USE_GTID = slave_pos, {options};\n",
     # It would give up after ten tries.
     "mysql": "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, SOURCE_RETRY_COUNT = 2000000000, {options};\n",
@@ -114,7 +114,9 @@ class Servers:
         if ending:
             run(self._run_all, [*self._local(), "--force"], stdin=kills, answers=(0, 1), timeout=_OWN)
         if ending and not any(not ending & self._clients() for _ in polls(_ENDING, 0.02)):
-            raise HadbError(f"sessions of clients have not ended within {_ENDING} s; `salt-run hadb.activity`")
+            raise HadbError(
+                f"sessions of clients have not ended within {_ENDING} s; `salt-run hadb.activity`"
+            )
 
     def _clients(self) -> set[int]:
         lines = run(self._run_all, self._local(), stdin="SHOW PROCESSLIST;\n", timeout=_OWN).out.splitlines()

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
+from typing import Any
 
 from hadb_core import files, untrusted
 from hadb_core.backup.restore import catching_up, exchange, replaced, staging
@@ -19,7 +20,7 @@ from hadb_core.backup.servers.connection import Connection
 from hadb_core.backup.servers.replay import Replay
 from hadb_core.backup.store import binlog, commits, instance, progress, room, share
 from hadb_core.backup.store.instance import Instance
-from hadb_core.backup.store.timelines import Timeline
+from hadb_core.backup.store.timelines import Backup, Timeline
 from hadb_core.backup.tables import census, swap
 from hadb_core.database import db_datadir, db_facts
 from hadb_core.effects import db_client, unfinished
@@ -38,6 +39,7 @@ class Restore:
     """One restore on the node that has the volume; ``warnings`` says what failed without failing it."""
 
     _replay: Replay
+    _seed: Backup
 
     def __init__(
         self, run_all: RunAll, able: Recovery, server: exchange.Server, config: str, tell: progress.Tell
@@ -48,6 +50,7 @@ class Restore:
         self._draft = Path(db_datadir.partial_of(str(able.volume.datadir)))
         self._config = config
         self._domains: set[str] = set()
+        self._kept_gtids: list[str] = []
         self.warnings: list[str] = []
 
     def refuse_full(self, route: Route) -> None:
@@ -96,12 +99,7 @@ class Restore:
             self._pass_on_unfinished(dumps)
             if db_facts.flavour(about["server"]) == "mysql":
                 gtids.renew_mysql(self._run_all, self._draft)
-            trial.end()
-            if db_facts.flavour(about["server"]) == "mariadb":
-                made = about.get("system_tables", about["server"])
-                files.replace(self._draft / db_facts.upgrade_file(made), made)
-            run(self._run_all, ["chown", "--recursive", f"{user}:", str(self._draft)], timeout=None)
-            run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
+            self._seal(about, user)
             return Timeline("", parent=route.timeline, fork=route.end, backup=route.backup.name)
 
         def one_round() -> None:
@@ -131,6 +129,36 @@ class Restore:
             raise HadbError(f"{error}. {self._rolled_back()}") from None
         contents = census.compared(before, self._census(bool(route.backup.damaged())))
         return {**done, "old": self._way_back(done["old"]), "contents": contents}, route.through
+
+    @contextlib.contextmanager
+    def staged_seed(self, route: Route, directory: Path) -> Iterator[None]:
+        """Have the trial server run from a copy of another site's backup, which is in ``directory``."""
+        staging.refuse_scattered(self._config, self._volume.datadir)
+        room.Disk(self._draft.parent, staging.GROW).require(staging.size_of(directory, route, self._config))
+        self._tell(f"Restoring backup {route.backup.name} ({route.backup.origin}) beside the live data")
+        copy, self._seed = room.Disk(self._draft, staging.GROW), route.backup
+        with (
+            files.scratch(self._draft),
+            staging.opened(
+                self._run_all, directory / route.backup.name, copy, self._config, self._tell, to_replay=True
+            ),
+        ):
+            yield
+
+    def finish_seed(self, user: str, of_source: str) -> Exchanged:
+        """Put that copy in place as it is, with the accounts and the GTIDs of the source, which now has ``of_source``."""
+        self._kept_gtids = gtids.for_a_standby(self._run_all, self._draft, of_source)
+        self._seal(self._seed.about, user)
+        return self._exchange(self._volume._replace(datadir=self._draft), lambda: Timeline(""))
+
+    def _seal(self, about: Mapping[str, Any], user: str) -> None:
+        """End the trial server, and make its directory one that the real server can start from."""
+        trial.end()
+        if db_facts.flavour(about["server"]) == "mariadb":
+            made = about.get("system_tables", about["server"])
+            files.replace(self._draft / db_facts.upgrade_file(made), made)
+        run(self._run_all, ["chown", "--recursive", f"{user}:", str(self._draft)], timeout=None)
+        run(self._run_all, ["sync", "--file-system", str(self._draft)], timeout=None)
 
     def put_aside(self) -> Instance:
         """Return the instance that the last restore has replaced. Raises Refused where it is gone."""
@@ -213,7 +241,7 @@ class Restore:
         with self._server.stopped():
             fork, last = ready(), self._look()
             history = {**self._able.history, **(last.history if last else {})}
-            self.warnings += gtids.renew_mariadb(new, datadir, self._config, self._domains)
+            self.warnings += gtids.renew_mariadb(new, datadir, self._config, self._domains, self._kept_gtids)
             old, timeline = exchange.put_in_place(new, datadir, fork, history)
         if last:
             self._archive(_moved(last, old, timeline.began))

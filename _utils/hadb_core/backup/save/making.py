@@ -10,11 +10,11 @@ import time
 from pathlib import Path
 from typing import Any
 
-from hadb_core import untrusted
+from hadb_core import files, untrusted
 from hadb_core.backup.save import comparison, copying
 from hadb_core.backup.store import health, instance, manifest, progress, room, share, timelines
 from hadb_core.backup.store.settings import Settings
-from hadb_core.database import db_facts
+from hadb_core.database import db_config, db_facts
 from hadb_core.effects import reserve_file, unfinished
 from hadb_core.errors import HadbError
 from hadb_core.process import RunAll, run
@@ -61,6 +61,7 @@ def make(
             "node": network.gethostname(),
             "filesystem": volume.filesystem,
             "server": server,
+            "server_id": int(db_config.of_server(files.text(config)).get("server_id", 1)),
             "system_tables": tables_of,
             "databases": databases,
             "damaged": damaged,

@@ -16,6 +16,7 @@ from hadb_core.effects import db_client
 from hadb_core.process import RunAll
 
 _DOMAIN = re.compile(r"\b(\d+)-\d+-\d+\b")
+_GTID = re.compile(r"\b(\d+)-(\d+)-(\d+)\b")
 # Each second since 1970 has so many sequence numbers, more than a server can use in one.
 _PER_SECOND = 10**6
 
@@ -34,19 +35,45 @@ def domains(run_all: RunAll, copy: Path) -> set[str]:
     return set(_DOMAIN.findall(f"{replica_position(run_all)} {hot_copy.binlog_info(copy)}"))
 
 
+def for_a_standby(run_all: RunAll, copy: Path, of_source: str) -> list[str]:
+    """Keep the trial server's GTIDs, and have it forget whom its original followed. Returns MariaDB's, the last ones last.
+
+    of_source
+        What the source's binlog has now. The backup has only the last GTID of each domain, not that of each server.
+    """
+    db_client.execute(run_all, "RESET REPLICA ALL;\n", trial.SOCKET)
+    if trial.flavour() == "mysql":
+        (copy / "auto.cnf").unlink(missing_ok=True)
+        return []
+    last = _GTID.findall(hot_copy.binlog_info(copy))
+    earlier = [
+        one
+        for one in _GTID.findall(of_source)
+        if any(
+            one[0] == domain and one[1] != server and int(one[2]) < int(number)
+            for domain, server, number in last
+        )
+    ]
+    return ["-".join(one) for one in (*earlier, *last)]
+
+
 def renew_mysql(run_all: RunAll, copy: Path) -> None:
     """Have MySQL take a new UUID at its next start, and miss a transaction in every replica."""
     db_client.execute(run_all, f"SET GLOBAL gtid_purged = '+{uuid.uuid4()}:1';\n", trial.SOCKET)
     (copy / "auto.cnf").unlink(missing_ok=True)
 
 
-def renew_mariadb(new: instance.Volume, datadir: Path, config: str, known: Collection[str]) -> list[str]:
+def renew_mariadb(
+    new: instance.Volume, datadir: Path, config: str, known: Collection[str], kept: Collection[str] = ()
+) -> list[str]:
     """Have MariaDB go on from a sequence number that only the clock decides, and return warnings.
 
     new, datadir
         The directory that is about to be put in place, and that place. The server is stopped.
     known
         The domains, beside the server's own.
+    kept
+        For a standby: the GTIDs to go on from instead.
 
     A replica may be ahead of the archive, so no number that hadb can read is known to be unused.
     """
@@ -67,7 +94,7 @@ def renew_mariadb(new: instance.Volume, datadir: Path, config: str, known: Colle
     state, owner = base.with_suffix(".state"), new.datadir.stat()
     every = {*known, *_DOMAIN.findall(untrusted.text(state)), settings.get("gtid_domain_id", "0")}
     last = f"{settings.get('server_id', 1)}-{int(time.time()) * _PER_SECOND}"
-    lines = "".join(f"{domain}-{last}\n" for domain in sorted(every))
+    lines = "".join(f"{one}\n" for one in kept or (f"{domain}-{last}" for domain in sorted(every)))
     files.replace(state, lines, mode=0o660, owner=(owner.st_uid, owner.st_gid))
     if not logs:
         return []

@@ -1,0 +1,61 @@
+"""Giving the standby the data of a backup of the source, with the place from which it follows."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterable
+from pathlib import Path
+
+from hadb_core.backup.store import instance, share
+from hadb_core.backup.store.timelines import Backup
+from hadb_core.database import db_binlog, db_sites
+from hadb_core.effects import db_client
+from hadb_core.errors import CommandFailed, Refused
+from hadb_core.process import start
+
+
+def candidates(catalog: share.Catalog, source_id: int) -> list[Backup]:
+    """Return the source's backups that were made since it has a standby, the newest first. Raises Refused without one."""
+    found = [
+        one
+        for one in catalog.backups.values()
+        if one.about.get("server_id") == source_id and db_sites.DATABASE in one.about.get("databases", ())
+    ]
+    if not found:
+        raise Refused(
+            f"{catalog.directory} has no backup that the source has made since it has hadb:other_site",
+            "`salt-run hadb.backup` at the source. Mount its backup directory here or copy that backup, "
+            "and name the place in hadb:other_site:backups",
+        )
+    return sorted(found, key=lambda one: one.copied, reverse=True)
+
+
+def save_unreplicated(volume: instance.Volume, flavour: str, ranges: Iterable[str]) -> Path:
+    """Write commits of this site's binlogs as SQL beside its data directory, and return the file."""
+    path = volume.datadir.parent / f"unreplicated-{time.strftime('%Y-%m-%dT%H%M%SZ', time.gmtime())}.sql"
+    reader = [
+        db_client.which(db_binlog.PROGRAMS),
+        "--no-defaults",
+        "--verbose",
+        "--base64-output=decode-rows",
+    ]
+    with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+        for one in ranges:
+            argv = [*reader, *_selecting(one, flavour), *map(str, instance.logs_of(volume))]
+            program = start(argv, stdout=file)
+            _, said = program.communicate()
+            if program.returncode:
+                raise CommandFailed(argv, program.returncode, err=said.decode(errors="replace"))
+        os.fsync(file.fileno())
+    return path
+
+
+def _selecting(commits: str, flavour: str) -> list[str]:
+    if flavour == "mysql":
+        return [f"--include-gtids={commits}"]
+    domain, server, numbers = commits.split("-")
+    first, last = map(int, numbers.split(".."))
+    begin = [f"--start-position={domain}-{server}-{first - 1}"] if first > 1 else []
+    ours = [f"--do-server-ids={server}", "--skip-gtid-strict-mode"]
+    return [*begin, f"--stop-position={domain}-{server}-{last}", *ours]
