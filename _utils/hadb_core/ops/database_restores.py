@@ -25,6 +25,7 @@ from hadb_core.effects import db_client, db_contents, turn, unfinished
 from hadb_core.errors import Refused
 from hadb_core.host import Host, remote
 from hadb_core.ops import server as server_ops
+from hadb_core.sites import record
 
 
 @remote("dbbackup.restore_database")
@@ -49,6 +50,7 @@ def restore_database(
     live_tables = trial.tables(run_all, socket)
     warnings: list[str] = []
     server = server_ops.health(host, socket)
+    record.refuse_standby(server["datadir"])
     restorable = preparation.begin(run_all, directory, server["datadir"], test)
     catalog = restorable.catalog
     backed_up = {name for one in catalog.backups.values() for name in one.about.get("databases", ())}

@@ -108,7 +108,7 @@ def is_busy(why: Mapping[str, Any]) -> bool:
 
 def is_lasting(function: str) -> bool:
     """Return whether the jobs of a function may go on through a restart of their minion."""
-    return function.startswith("dbbackup.")
+    return function.startswith("dbbackup.") or function == "dbsite.seed"
 
 
 def are_states(returned: Any) -> bool:
