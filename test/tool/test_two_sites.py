@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import itertools
+import shutil
 
 import pytest
-from chroots import EACH_SERVER
+from chroots import in_faults
 from database_chroot import Failed
 from scenario.wait import until
-from two_sites import PATIENCE, Side, identity, writing
+from two_sites import OF_PILLAR, PATIENCE, Side, identity, writing
 
 
-@pytest.fixture(params=EACH_SERVER)
+@pytest.fixture(params=["trixie", *in_faults("bookworm", "mysql-8.4")])
 def pair(request, sites, tmp_path):
     pem = identity(tmp_path)
     north, south = (Side(sites(request.param), number, pem) for number in (7, 9))
     try:
-        for side, other in ((north, south), (south, north)):
-            side.link_to(other.site.port)
-            side.call(f"record.write('/dbmnt/mysql', Role(Term(1, 7), {side is north}, {side is north}))")
-            side.keep()
+        north.link_to(south.site.port)
+        south.link_to(north.site.port)
+        north.call("record.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, print)")
+        south.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False))")
+        south.seed_from(north)
+        north.keep()
+        south.keep()
         south.wait_for()
         yield north, south
     finally:
@@ -85,7 +89,24 @@ def test_a_lost_source_needs_the_operators_word_and_returns_as_the_standby(pair)
     assert north.takes(4) and not south.takes(5) and wait_equal(north, south) == {1, 2, 4}
 
 
-def test_an_old_source_with_commits_of_its_own_keeps_them_and_does_not_follow(pair):
+def test_a_promotion_without_the_source_has_what_only_its_archive_got(pair):
+    north, south = pair
+    assert north.takes(1) and wait_equal(north, south)
+    south.site.query("STOP REPLICA IO_THREAD")
+    assert north.takes(2) and north.takes(3)
+    north.site.archive()
+    ((last,),) = north.site.query(f"SELECT @@GLOBAL.gtid_{'executed' if north.site.flavour == 'mysql' else 'binlog_pos'}")
+    north.cut_power()
+    shutil.copytree(north.site.share, south.site.outside(OF_PILLAR["backups"]), dirs_exist_ok=True)
+    done = south.promote(force=True)
+    assert done["commits"].endswith(last.replace("\n", "")) and not done["warnings"]
+    assert south.takes(4)
+    north.boot()
+    north.keep()
+    assert wait_equal(north, south) == {1, 2, 3, 4}
+
+
+def test_an_old_source_with_commits_of_its_own_keeps_them_until_it_is_seeded_again(pair):
     north, south = pair
     south.site.query("STOP REPLICA")
     assert "a thread was stopped" in north.wait_for("standby-stopped")["standby-stopped"]
@@ -99,6 +120,29 @@ def test_an_old_source_with_commits_of_its_own_keeps_them_and_does_not_follow(pa
     assert not north.takes(4) and (north.site.rows(), south.site.rows()) == ([1], [2, 3])
     with pytest.raises(Failed, match="commits that the other lacks"):
         north.promote()
+    seeded = north.seed_from(south)
+    kept = north.site.outside(seeded["unreplicated"]).read_text()
+    assert kept.count("### INSERT") == 1 and "@1=1" in kept
+    assert south.takes(5) and not north.takes(6) and wait_equal(north, south) == {2, 3, 5}
+    north.promote()
+    assert north.takes(7) and wait_equal(north, south) == {2, 3, 5, 7}
+
+
+def test_a_standby_is_seeded_again_under_a_writer_makes_backups_and_refuses_a_restore(pair):
+    north, south = pair
+    with writing(north) as taken:
+        south.seed_from(north)
+        south.wait_for()
+        south.site.backup()
+    assert wait_equal(north, south) >= {row for row, _ in taken}
+    south.site.archive()
+    with pytest.raises(Failed, match="this site is the standby"):
+        south.site.restore(until="now")
+    south.promote()
+    assert south.takes(1) and 1 in wait_equal(north, south)
+    south.site.archive()
+    south.site.restore(until="now")
+    assert set(south.site.rows()) >= {1, *(row for row, _ in taken)}
 
 
 def test_both_sites_tell_of_an_error_without_its_values(pair):

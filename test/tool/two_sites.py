@@ -5,22 +5,32 @@ from __future__ import annotations
 import contextlib
 import itertools
 import json
+import shutil
 import signal
 import subprocess
 import threading
 
 import pymysql
+from backup_site import PLACE
 from database_chroot import Failed
 from scenario.wait import until
 
 from hadb_core.database import db_sites
 
 PASSWORD, PATIENCE = "lab-only 'site'", 30
+OF_PILLAR = {
+    "begins_as": "standby",
+    "cluster_name": "north",
+    "address": "127.0.0.1",
+    "nodes": ["127.0.0.1"],
+    "password": PASSWORD,
+    "backups": "/run/of-other",
+}
 _CALL = """
 import json, sys
 from hadb_core.errors import HadbError
 from hadb_core.process import directly
-from hadb_core.sites import health, keeper, link, promotion, record, servers, start
+from hadb_core.sites import health, keeper, link, record, servers, start
 from hadb_core.sites.roles import Role, Term
 both = servers.Servers(directly, link.read())
 try:
@@ -49,9 +59,9 @@ class Side:
         self.site, self.id, self._keeper = site, number, None
         (site.work / "etc/site.pem").write_text(identity)
         tls = dict.fromkeys(("ssl_cert", "ssl_key", "ssl_ca"), "/etc/hadb/site.pem")
+        site.pillar = {"hadb": {"other_site": OF_PILLAR, "backup": {"directory": PLACE}}}
         self.settings = {**db_sites.settings(site.flavour, number), **tls}
         site.restart(**self.settings)
-        # Each has made its tables by itself, as if both came from one backup.
         site.query(
             "CREATE USER nova@'%'",
             "GRANT ALL ON *.* TO nova@'%'",
@@ -60,7 +70,6 @@ class Side:
                 f"GRANT {rights} ON {on}.* TO hadb_site@'%'"
                 for on, rights in db_sites.grants(site.flavour).items()
             ),
-            "RESET MASTER" if site.flavour == "mariadb" else "RESET BINARY LOGS AND GTIDS",
         )
 
     def link_to(self, port, **more):
@@ -84,7 +93,7 @@ class Side:
         return answer["value"]
 
     def promote(self, force=False):
-        return self.call(f"promotion.promote(both, {force}, False, lambda _: None)")
+        return self.site.call("dbsite.promote", force=force)
 
     def findings(self):
         sight = "keeper.look(both, record.read('/dbmnt/mysql'))"
@@ -115,6 +124,18 @@ class Side:
         closed = {} if self.call("start.may_write('/dbmnt/mysql')") else db_sites.closed(self.site.flavour)
         self.site.set(**self.settings, **closed)
         self.site.start()
+        self.site.set(**self.settings)
+
+    def seed_from(self, source):
+        """Have the source make a backup, and seed this site from a copy of it."""
+        name = source.site.backup()
+        shutil.copytree(source.site.share / name, self.site.outside(OF_PILLAR["backups"]) / name)
+        # The stand-in for Pacemaker starts the server by its option file alone.
+        self.site.set(**self.settings, **db_sites.closed(self.site.flavour))
+        try:
+            return self.site.call("dbsite.seed", replace=True)
+        finally:
+            self.site.set(**self.settings)
 
     def takes(self, row):
         """Return whether a client with all privileges has the commit of a row acknowledged."""

@@ -19,6 +19,7 @@ DOORS = {
     "status": {"pacemaker", "effects", "checks"},
     "monitor": {"pacemaker", "database", "corosync", "effects", "checks", "status", "port"},
     "port": {"effects"},
+    "sites": {"backup", "database", "effects"},
     "drill": {"checks", "corosync", "database", "effects", "pacemaker", "pillar", "status", "storage"},
     "adoption": {"pacemaker", "storage", "database", "corosync"},
     "past": set(),
@@ -30,7 +31,7 @@ DOORS["ops"] = set(DOORS)
 # The folders of backup/. Each imports only those after it, and none the services that lie above them.
 BACKUP_LAYERS = ["remote", "restore", "save", "tables", "servers", "routes", "store"]
 
-ACTING = {"effects", "checks", "backup", "status", "monitor", "port", "drill", "ops"}
+ACTING = {"effects", "checks", "backup", "status", "monitor", "port", "drill", "sites", "ops"}
 # What reaches the world: modules, and methods wherever they come from.
 WORLD = ("hadb_core.files", "hadb_core.untrusted", "hadb_core.process.run", "hadb_core.process.directly", "salt",
          "hadb_core.process.bounded", "hadb_core.process.start", "hadb_core.process.find", "hadb_core.waiting",

@@ -113,10 +113,7 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
     source = servers.other()
     if source.is_closed or source.term.writer != source.server_id or source.term < role.term:
         raise Refused(f"the site at {servers.link.address} is not the source", "`salt-run hadb.status` there")
-    socket, directory = (
-        database["socket"],
-        document["other_site"].get("backups", document["backup"]["directory"]),
-    )
+    socket, directory = database["socket"], _of_other_site(host)
     server = exchange.Server(host.run_all, socket)
     server.refuse_held()
     is_running = bool(db_client.ping(host.run_all, socket))
@@ -159,7 +156,12 @@ def promote(
     """Make this site the one that takes writes."""
     if not test:
         journal.note("hadb.promote", "this site is to take the writes")
-    return promotion.promote(_servers(host), force, test, teller(host, progress))
+    return promotion.promote(_servers(host), _of_other_site(host), force, test, teller(host, progress))
+
+
+def _of_other_site(host: Host) -> str:
+    document = host.document()
+    return document["other_site"].get("backups", document["backup"]["directory"])
 
 
 def _servers(host: Host) -> Servers:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypedDict
 
+from hadb_core.backup.store import share
 from hadb_core.errors import HadbError, Refused
-from hadb_core.sites import keeper, record, roles, state
+from hadb_core.sites import keeper, leftovers, record, roles, state
 from hadb_core.sites.keeper import Sight
 from hadb_core.sites.roles import Role
 from hadb_core.sites.servers import Servers
@@ -26,17 +27,22 @@ class Promoted(TypedDict):
     is_changed: bool
     is_forced: bool
     commits: str
+    warnings: list[str]
 
 
-def promote(servers: Servers, force: bool, test: bool, tell: Tell) -> Promoted:
-    """Return when this site takes writes. Raises Refused where nothing has changed."""
+def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell) -> Promoted:
+    """Return when this site takes writes. Raises Refused where nothing has changed.
+
+    archive
+        The directory in which the other site's backups and binlogs may be.
+    """
     if not (role := record.read(servers.link.datadir)):
         raise Refused("this site has no role yet", "`salt-run state.orchestrate hadb.orch`")
     sight = keeper.look(servers, role)
     other = sight.other
     is_rival = bool(other and not other.is_closed and other.term.number >= role.term.number)
     if role.is_writer and not is_rival:
-        return {"is_changed": False, "is_forced": False, "commits": sight.own.commits}
+        return {"is_changed": False, "is_forced": False, "commits": sight.own.commits, "warnings": []}
     # Where both write, or neither does, only an operator knows which one is to.
     is_forced = role.is_writer or not other or (other.is_closed and other.term.writer != sight.own.server_id)
     if is_forced and not force:
@@ -44,9 +50,10 @@ def promote(servers: Servers, force: bool, test: bool, tell: Tell) -> Promoted:
     if not is_forced:
         _refuse_unfit(sight)
     if test:
-        return {"is_changed": True, "is_forced": is_forced, "commits": sight.own.commits}
-    commits = _alone(servers, tell) if is_forced else _agreed(servers, sight, tell)
-    return {"is_changed": True, "is_forced": is_forced, "commits": commits}
+        return {"is_changed": True, "is_forced": is_forced, "commits": sight.own.commits, "warnings": []}
+    warnings: list[str] = []
+    commits = _alone(servers, archive, warnings, tell) if is_forced else _agreed(servers, sight, tell)
+    return {"is_changed": True, "is_forced": is_forced, "commits": commits, "warnings": warnings}
 
 
 def _needs_force(sight: Sight, address: str) -> Refused:
@@ -100,13 +107,14 @@ def _is_close(servers: Servers) -> bool:
     return channel.lag is not None and channel.lag <= _CLOSE_ENOUGH
 
 
-def _alone(servers: Servers, tell: Tell) -> str:
+def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> str:
     with record.changing():
         if servers.own().channel:
             tell("Applying what has arrived")
             servers.stop_receiving()
             if not any(_has_applied_all(servers) for _ in polls(_APPLYING, 0.1)):
                 raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
+            warnings += _complete_from(archive, servers, tell)
             servers.stop_following()
         stored = record.read(servers.link.datadir)
         assert stored
@@ -114,8 +122,24 @@ def _alone(servers: Servers, tell: Tell) -> str:
         term = roles.following(stored, sight.seen, sight.own.server_id)
         role = Role(term, is_writer=True, is_announced_here=True)
         record.write(servers.link.datadir, role)
-        keeper.conform(servers, sight._replace(role=role))
+        # MySQL's may have been left half open for the archive.
+        keeper.conform(servers, sight._replace(role=role, own=sight.own._replace(is_closed=True)))
         return sight.own.commits
+
+
+def _complete_from(archive: str, servers: Servers, tell: Tell) -> list[str]:
+    """Apply what the archive has beyond that. Returns warnings: an archive that is lost too must not keep a site down."""
+    own = servers.own()
+    if own.channel and not own.channel.is_applying:
+        return [f"the standby had stopped applying: {own.channel.error or 'its thread was stopped'}"]
+    try:
+        if not (logs := leftovers.archived(share.catalog(archive), own)):
+            return [f"{archive} has no later binlogs of the other site"]
+        tell("Applying what the archive has beyond that")
+        leftovers.apply(servers.link, own, logs)
+    except (HadbError, OSError) as error:
+        return [f"not all of the archive is applied: {error}"]
+    return []
 
 
 def _has_applied_all(servers: Servers) -> bool:
