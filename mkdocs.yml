@@ -43,6 +43,7 @@ nav:
       - Back up and restore: docs/howto/backup.md
       - Undo a mistake: docs/howto/undo-a-mistake.md
       - Off-site copy: docs/howto/offsite.md
+      - Second site: docs/howto/second-site.md
       - Replica: docs/howto/replica.md
       - Restore without hadb: docs/howto/restore-without-hadb.md
   - Change:

@@ -12,7 +12,15 @@ from hadb_core.backup.servers import trial
 from hadb_core.backup.store import timelines
 from hadb_core.backup.tables import census, kept, selection
 from hadb_core.errors import HadbError, Refused
-from hadb_core.ops import backup_copies, backup_offsite, backups, database_restores, restores, server_online, sites
+from hadb_core.ops import (
+    backup_copies,
+    backup_offsite,
+    backups,
+    database_restores,
+    restores,
+    server_online,
+    sites,
+)
 from hadb_core.orch import tables
 from hadb_pair import Pair, Silent, say
 

@@ -35,7 +35,9 @@ class Sites:
         for node in machines["nodes"].values():
             node["container"] = node["role"] == "node"
         lun = machines["luns"][0]
-        machines["luns"] = [lun | {"name": f"lun{number}", "serial": f"{number + 1}{'0' * 31}"} for number in range(4)]
+        machines["luns"] = [
+            lun | {"name": f"lun{number}", "serial": f"{number + 1}{'0' * 31}"} for number in range(4)
+        ]
         more = {name: self._pillar(name) for name in (NORTH, SOUTH)}
         more[SOUTH]["hadb:storage:luns"] = [{"wwid": topology_file.parse(machines).luns[2].wwid}]
         self._topology, self._file, self.labs = two_clusters.described(folder, machines, more)
@@ -95,7 +97,9 @@ class Sites:
         """Make a backup at the source, and give it to both nodes of the standby, as a share would."""
         assert "error" not in (made := self.runner(self.source, "backup")), made
         lab = self.labs[self.source]
-        packed = ssh.fetch(lab.run, home_of(lab), "sh", "-c", f"cd {_BACKUPS} && tar cz $(ls -d 20* | tail -n 1)")
+        packed = ssh.fetch(
+            lab.run, home_of(lab), "sh", "-c", f"cd {_BACKUPS} && tar cz $(ls -d 20* | tail -n 1)"
+        )
         for node in self.labs[self.other(self.source)].nodes:
             ssh.send(lab.run, node, packed, "tar", "xz", "-C", _OF_OTHER)
 
@@ -122,7 +126,9 @@ class Sites:
                 far = self.labs[self.other(name)]
                 hosts = (*far.addresses, *(node["address"] for node in far.pillar["nodes"].values()))
                 for node in lab.nodes:
-                    lab.ask(node, "; ".join(f"ip route {verb} blackhole {host}" for host in hosts), check=False)
+                    lab.ask(
+                        node, "; ".join(f"ip route {verb} blackhole {host}" for host in hosts), check=False
+                    )
 
         route("add")
         try:
@@ -138,7 +144,10 @@ class Sites:
 
         def write(name):
             while not is_over.wait(0.02):
-                with contextlib.suppress(pymysql.Error), network.login(self.labs[name], autocommit=True, **bounds) as db:
+                with (
+                    contextlib.suppress(pymysql.Error),
+                    network.login(self.labs[name], autocommit=True, **bounds) as db,
+                ):
                     while not is_over.wait(0.02):
                         row, sent = next(numbers), time.monotonic()
                         db.cursor().execute("INSERT INTO written VALUES (%s, %s)", (row, name))

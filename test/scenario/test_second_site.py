@@ -141,6 +141,13 @@ def test_a_lost_source_returns_as_the_standby_and_its_last_commits_are_kept(site
 def test_both_sites_verify_and_make_backups(sites):
     for name in sites.labs:
         assert "error" not in (made := sites.runner(name, "backup")), made
-        until(lambda name=name: sites.status(name).startswith("OK"), PATIENCE, lambda name=name: sites.status(name), 2)
+        until(
+            lambda name=name: sites.status(name).startswith("OK"),
+            PATIENCE,
+            lambda name=name: sites.status(name),
+            2,
+        )
         sites.orchestrate(name)
-        assert not (found := sites.runner(name, "verify"))["findings"] or "error" not in str(found["findings"]), found
+        assert not (found := sites.runner(name, "verify"))["findings"] or "error" not in str(
+            found["findings"]
+        ), found

@@ -95,7 +95,9 @@ def test_a_promotion_without_the_source_has_what_only_its_archive_got(pair):
     south.site.query("STOP REPLICA IO_THREAD")
     assert north.takes(2) and north.takes(3)
     north.site.archive()
-    ((last,),) = north.site.query(f"SELECT @@GLOBAL.gtid_{'executed' if north.site.flavour == 'mysql' else 'binlog_pos'}")
+    ((last,),) = north.site.query(
+        f"SELECT @@GLOBAL.gtid_{'executed' if north.site.flavour == 'mysql' else 'binlog_pos'}"
+    )
     north.cut_power()
     shutil.copytree(north.site.share, south.site.outside(OF_PILLAR["backups"]), dirs_exist_ok=True)
     done = south.promote(force=True)

@@ -17,7 +17,7 @@ DOORS = {
     "fencing": set(),
     "pacemaker": {"storage"},
     "status": {"pacemaker", "effects", "checks"},
-    "monitor": {"pacemaker", "database", "corosync", "effects", "checks", "status", "port"},
+    "monitor": {"pacemaker", "database", "corosync", "effects", "checks", "status", "port", "sites"},
     "port": {"effects"},
     "sites": {"backup", "database", "effects"},
     "drill": {"checks", "corosync", "database", "effects", "pacemaker", "pillar", "status", "storage"},

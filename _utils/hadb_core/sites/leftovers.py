@@ -34,7 +34,10 @@ def apply(link: Link, own: State, logs: list[Path]) -> None:
     else:
         # The last entry of each domain is its position.
         position = {one.partition("-")[0]: one for one in own.commits.split(",")}
-        lacking, writing = f"--start-position={','.join(position.values())}", "SET SESSION TRANSACTION READ WRITE"
+        lacking, writing = (
+            f"--start-position={','.join(position.values())}",
+            "SET SESSION TRANSACTION READ WRITE",
+        )
     read = [db_client.which(db_binlog.PROGRAMS), "--no-defaults", lacking, *map(str, logs)]
     write = [*db_server.local_client(db_client.program(), link.socket), "--max-allowed-packet=1G"]
     reader = start(read, stdin=subprocess.DEVNULL)
