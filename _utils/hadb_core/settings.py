@@ -247,16 +247,17 @@ class Backup(_Backup, total=False):
 
 class _OtherSite(TypedDict):
     begins_as: str
-    cluster_name: str
     address: str
-    nodes: list[str]
     password: str
 
 
 class OtherSite(_OtherSite, total=False):
     """A second cluster, of which one is the standby of the other. Both have this section."""
 
+    cluster_name: str
     port: int
+    nodes: list[str]
+    seed: str
     backups: str
 
 

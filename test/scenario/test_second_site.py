@@ -82,7 +82,7 @@ def interrupted_promotion(sites, chance):
 
 
 def assert_one_writer(taken, changes):
-    """Each commit of a site has begun after all that the other had taken before were acknowledged, or overlaps the last."""
+    """Return the pauses between the sites' turns, of which there is one for each promotion."""
     turns = [list(some) for _, some in itertools.groupby(sorted(taken), lambda one: one[3])]
     assert len(turns) == changes + 1, [(some[0][3], len(some)) for some in turns]
     return [after[0][1] - before[-1][1] for before, after in itertools.pairwise(turns)]

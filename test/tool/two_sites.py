@@ -55,12 +55,12 @@ while True:
 class Side:
     """One site. Its ``keeper`` stands for the monitor."""
 
-    def __init__(self, site, number, identity):
+    def __init__(self, site, number, identity, **settings):
         self.site, self.id, self._keeper = site, number, None
         (site.work / "etc/site.pem").write_text(identity)
         tls = dict.fromkeys(("ssl_cert", "ssl_key", "ssl_ca"), "/etc/hadb/site.pem")
-        site.pillar = {"hadb": {"other_site": OF_PILLAR, "backup": {"directory": PLACE}}}
-        self.settings = {**db_sites.settings(site.flavour, number), **tls}
+        site.pillar = {"hadb": {"other_site": dict(OF_PILLAR), "backup": {"directory": PLACE}}}
+        self.settings = {**db_sites.settings(site.flavour, number), **tls, **settings}
         site.restart(**self.settings)
         site.query(
             "CREATE USER nova@'%'",
@@ -97,7 +97,9 @@ class Side:
 
     def findings(self):
         sight = "keeper.look(both, record.read('/dbmnt/mysql'))"
-        return self.call(f"{{one.code: one.found for one in health.findings({sight}, 'there')}}")
+        return self.call(
+            f"{{one.code: one.found for one in health.findings({sight}, 'there', both.link.is_plain)}}"
+        )
 
     def wait_for(self, *codes):
         return until(

@@ -6,6 +6,8 @@ import zlib
 from typing import Any
 
 ACCOUNT, DATABASE = "hadb_site", "hadb_sites"
+OF_MOVING_IN = {"replicate_wild_ignore_table": "mysql.%"}
+"""With this, what a source without hadb does to its accounts stays there."""
 
 
 def server_id(cluster: str) -> int:

@@ -61,7 +61,9 @@ class OtherSite:
         try:
             if other := link.read():
                 self._sight = keeper.keep(Servers(directly, other), lambda line: print(line, flush=True))
-                self._found = list(health.findings(self._sight, other.address)) if self._sight else []
+                self._found = (
+                    list(health.findings(self._sight, other.address, other.is_plain)) if self._sight else []
+                )
         except (HadbError, OSError) as error:
             remedy = error.remedy if isinstance(error, Refused) else "see the server's error log"
             self._found = [

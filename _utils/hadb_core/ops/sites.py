@@ -11,8 +11,8 @@ from hadb_core import files
 from hadb_core.backup.restore import exchange, preparation, staging, whole
 from hadb_core.backup.routes.route import Route
 from hadb_core.backup.servers import trial
-from hadb_core.backup.store import manifest, share
-from hadb_core.backup.store.progress import teller
+from hadb_core.backup.store import manifest, settings, share
+from hadb_core.backup.store.progress import Tell, teller
 from hadb_core.database import db_sites, db_tls
 from hadb_core.effects import db_client, journal, turn
 from hadb_core.errors import Refused
@@ -21,9 +21,10 @@ from hadb_core.ops import server as server_ops
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import other_site
 from hadb_core.plan import Plan, Step
-from hadb_core.sites import keeper, link, promotion, record, seeding
+from hadb_core.sites import keeper, link, moving_in, promotion, record, seeding
 from hadb_core.sites.roles import NO_TERM, Role, Term
 from hadb_core.sites.servers import Servers
+from hadb_core.sites.state import State
 
 
 class Seeded(TypedDict, total=False):
@@ -60,6 +61,7 @@ def _link_text(host: Host) -> str:
         flavour=database["flavour"],
         socket=database["socket"],
         datadir=database["datadir"],
+        is_plain="seed" in other,
     )
     return json.dumps(wanted._asdict()) + "\n"
 
@@ -113,6 +115,8 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
     source = servers.other()
     if source.is_closed or source.term.writer != source.server_id or source.term < role.term:
         raise Refused(f"the site at {servers.link.address} is not the source", "`salt-run hadb.status` there")
+    if servers.link.is_plain:
+        return _seed_plain(host, servers, source, replace, test, teller(host, progress))
     socket, directory = database["socket"], _of_other_site(host)
     server = exchange.Server(host.run_all, socket)
     server.refuse_held()
@@ -147,6 +151,21 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
     if db_client.ping(host.run_all, socket):
         keeper.keep(servers, print)
     return {**done, "warnings": [*warnings, *job.warnings]}
+
+
+def _seed_plain(host: Host, servers: Servers, source: State, replace: bool, test: bool, tell: Tell) -> Seeded:
+    document, here = host.document(), servers.link
+    seed = Path(document["other_site"]["seed"])
+    moving_in.position_of(host.run_all, seed, here.flavour)
+    # Its tables are the source's, or those of a load that was interrupted.
+    warnings = preparation.require_consent(trial.tables(host.run_all, here.socket), replace, test)
+    if not test:
+        turn.take(Path(settings.LOCK), within=0)
+        with record.changing():
+            moving_in.load(host.run_all, servers, seed, source, document["database"]["config_file"], tell)
+            record.write(here.datadir, Role(source.term, is_writer=False))
+        keeper.keep(servers, tell)
+    return {"name": str(seed), "warnings": warnings}
 
 
 @remote("dbsite.promote")

@@ -28,6 +28,8 @@ def defaults(database: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str,
         "grants": db_sites.grants(flavour),
     }
     settings = {**database["settings"], **db_sites.settings(flavour, server_id(given))}
+    if "seed" in other:
+        return {**database, "settings": settings | db_sites.OF_MOVING_IN}
     return {**database, "settings": settings, "accounts": {db_sites.ACCOUNT: account}}
 
 
@@ -41,7 +43,18 @@ def faults(document: Mapping[str, Any]) -> Iterator[str]:
     if "other_site" not in document:
         return
     other, database = document["other_site"], document["database"]
-    if other["cluster_name"] == document["cluster_name"]:
+    if "seed" not in other:
+        examples = {"cluster_name": "south", "nodes": "[10.30.0.11, 10.30.0.12]"}
+        yield from (
+            fault(f"{KEY}:{key}", "is missing", f"{key}: {one}")
+            for key, one in examples.items()
+            if key not in other
+        )
+    elif other["begins_as"] != "standby":
+        yield fault(
+            f"{KEY}:begins_as", "is source, but a server without hadb can only move in", "begins_as: standby"
+        )
+    if other.get("cluster_name") == document["cluster_name"]:
         yield fault(
             f"{KEY}:cluster_name",
             "is this cluster's own, and the sites go by their names",
@@ -52,7 +65,7 @@ def faults(document: Mapping[str, Any]) -> Iterator[str]:
     if "tls" not in database:
         yield f"hadb:database:tls: is missing, and all data travels to {KEY}; see docs/howto/tls.md"
     if not ("directory" in document["backup"] and document["backup"]["log"]):
-        yield f"hadb:backup:directory: is missing or has no `log`, and {KEY} needs backups and the binlog; write `directory: /backup`"
+        yield fault("hadb:backup", f"has no directory or no binlog, which {KEY} needs", "directory: /backup")
     if document["pacemaker"]["agents"] == "stock":
         yield fault(
             "hadb:pacemaker:agents", "is stock, which would start a standby that takes writes", "agents: hadb"

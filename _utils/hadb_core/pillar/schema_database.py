@@ -274,10 +274,14 @@ OTHER_SITE = record(
             "The addresses of its nodes.", address("An address.", "10.30.0.11"), minItems=1, maxItems=20
         ),
         "password": secret("Of the account `hadb_site`; the same at both sites.", 32),
+        "seed": path(
+            "Only for a source without hadb: its dump or its prepared mariadb-backup, on both nodes.",
+            "/backup/old.sql",
+        ),
         "backups": path(
             "Where the other site's backups are on this site's nodes; default: the backup directory.",
             "/backup-north",
         ),
     },
-    ("begins_as", "cluster_name", "address", "nodes", "password"),
+    ("begins_as", "address", "password"),
 )

@@ -1,4 +1,4 @@
-"""Making this site's server what its stored role says. The monitor does that all the time, so any step may be cut off."""
+"""Making this site's server what its stored role says. The monitor always does, so any step may be cut off."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def look(servers: Servers, role: Role) -> Sight:
         return Sight(role, own, None, error.err)
 
 
-def keep(servers: Servers, note: Callable[[str], None]) -> Sight | None:
+def keep(servers: Servers, note: Callable[[str], object]) -> Sight | None:
     """Take all steps that are due, and return what was seen before them; None for a site without a role."""
     with record.changing():
         if not (role := record.read(servers.link.datadir)):

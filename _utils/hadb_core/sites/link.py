@@ -11,7 +11,11 @@ FILE = "/etc/hadb/other-site.json"
 
 
 class Link(NamedTuple):
-    """The other site's VIP, with the account and the CA for it; and this site's own server."""
+    """The other site's VIP, with the account and the CA for it; and this site's own server.
+
+    is_plain
+        The other site is a server without hadb, which is moving in.
+    """
 
     address: str
     port: int
@@ -21,6 +25,7 @@ class Link(NamedTuple):
     flavour: str
     socket: str
     datadir: str
+    is_plain: bool = False
 
 
 def read() -> Link | None:

@@ -7,13 +7,13 @@ from typing import TypedDict
 
 from hadb_core.backup.store import share
 from hadb_core.errors import HadbError, Refused
-from hadb_core.sites import keeper, leftovers, record, roles, state
+from hadb_core.sites import keeper, leftovers, moving_in, record, roles, state
 from hadb_core.sites.keeper import Sight
 from hadb_core.sites.roles import Role
 from hadb_core.sites.servers import Servers
 from hadb_core.waiting import polls
 
-Tell = Callable[[str], None]
+Tell = Callable[[str], object]
 
 _CATCHING_UP, _APPLYING = 600, 3600  # s
 _ANSWER = state.REQUEST_LIFE + 70  # s; the other site may need a minute to end its clients' sessions
@@ -43,6 +43,8 @@ def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell)
     is_rival = bool(other and not other.is_closed and other.term.number >= role.term.number)
     if role.is_writer and not is_rival:
         return {"is_changed": False, "is_forced": False, "commits": sight.own.commits, "warnings": []}
+    if servers.link.is_plain and other and not role.is_writer and not force:
+        return _move_in(servers, sight, test, tell)
     # Where both write, or neither does, only an operator knows which one is to.
     is_forced = role.is_writer or not other or (other.is_closed and other.term.writer != sight.own.server_id)
     if is_forced and not force:
@@ -54,6 +56,24 @@ def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell)
     warnings: list[str] = []
     commits = _alone(servers, archive, warnings, tell) if is_forced else _agreed(servers, sight, tell)
     return {"is_changed": True, "is_forced": is_forced, "commits": commits, "warnings": warnings}
+
+
+def _move_in(servers: Servers, sight: Sight, test: bool, tell: Tell) -> Promoted:
+    assert sight.other
+    if not sight.other.is_closed:
+        raise Refused(
+            f"the server at {servers.link.address} still takes writes",
+            "stop its clients, and run `SET GLOBAL read_only = ON` there; with Galera on each node",
+        )
+    _is_close(servers)
+    tell("Waiting until this site has all commits")
+    if not servers.has_applied(sight.other.position, _CATCHING_UP):
+        raise Refused(f"this site has not caught up within {_CATCHING_UP} s", _STATUS)
+    moving_in.refuse_differing(servers.run_all, servers, tell)
+    if servers.other().commits != sight.other.commits:
+        raise Refused("the source has had commits although it is read-only", "stop its administrators too")
+    commits = sight.own.commits if test else _alone(servers, "", [], tell)
+    return {"is_changed": True, "is_forced": False, "commits": commits, "warnings": []}
 
 
 def _needs_force(sight: Sight, address: str) -> Refused:
@@ -114,7 +134,7 @@ def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> s
             servers.stop_receiving()
             if not any(_has_applied_all(servers) for _ in polls(_APPLYING, 0.1)):
                 raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
-            warnings += _complete_from(archive, servers, tell)
+            warnings += _complete_from(archive, servers, tell) if archive else []
             servers.stop_following()
         stored = record.read(servers.link.datadir)
         assert stored
@@ -128,7 +148,7 @@ def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> s
 
 
 def _complete_from(archive: str, servers: Servers, tell: Tell) -> list[str]:
-    """Apply what the archive has beyond that. Returns warnings: an archive that is lost too must not keep a site down."""
+    """Apply what the archive has beyond that. Returns warnings: a lost archive must not keep a site down."""
     own = servers.own()
     if own.channel and not own.channel.is_applying:
         return [f"the standby had stopped applying: {own.channel.error or 'its thread was stopped'}"]

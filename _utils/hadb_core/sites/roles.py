@@ -1,8 +1,8 @@
 """Which site may write, and what a site has to do about it. Pure.
 
 Each change of the writer begins a term, with a higher number. A site keeps the newest that it knows in a file on its
-volume, which decides. The same is a row in the database, which tells the other site. In a planned change that row is the
-old writer's last commit, so whoever has applied it has all others.
+volume, which decides. The same is a row in the database, which tells the other site. In a planned change that row is
+the old writer's last commit, so whoever has applied it has all others.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from hadb_core.process import start
 
 
 def candidates(catalog: share.Catalog, source_id: int) -> list[Backup]:
-    """Return the source's backups that were made since it has a standby, the newest first. Raises Refused without one."""
+    """Return the source's backups since it has a standby, the newest first. Raises Refused without one."""
     found = [
         one
         for one in catalog.backups.values()

@@ -36,11 +36,15 @@ _FOLLOW = {
 }
 
 
+def _row(term: Term) -> str:
+    return f"INSERT INTO {DATABASE}.terms (number, writer) VALUES ({term.number}, {term.writer});\n"
+
+
 class Servers:
     """This site's server by its socket, and the other's by its VIP. Each method raises CommandFailed."""
 
     def __init__(self, run_all: RunAll, link: Link) -> None:
-        self._run_all, self.link = run_all, link
+        self.run_all, self.link = run_all, link
         self._is_mysql = link.flavour == "mysql"
 
     def own(self) -> State:
@@ -50,13 +54,51 @@ class Servers:
 
     def other(self, seconds: int = _OTHER) -> State:
         """Return that of the other site's."""
-        return self._state(self._remote(state.question(self.link.flavour), seconds), self._login(), seconds)
+        asked = state.question(self.link.flavour, has_terms=not self.link.is_plain)
+        found = self._state(self._remote(asked, seconds), self._login(), seconds)
+        if self.link.is_plain:
+            return found._replace(term=Term(1, found.server_id), is_closed=found.is_read_only)
+        return found
+
+    def to_both(self, sql: str) -> list[tuple[list[str], str]]:
+        """Return the command line and the input that ask this site's server, and the same for the other's."""
+        local = db_server.local_client(db_client.program(), self.link.socket)
+        return [
+            (local, sql),
+            ([*self._remote(sql, _OTHER), "--default-character-set=utf8mb4"], self._login()),
+        ]
+
+    def has_applied(self, position: str, within: int) -> bool:
+        """Wait until the replication has come to some GTIDs, and return whether it has."""
+        waiting = "WAIT_FOR_EXECUTED_GTID_SET" if self._is_mysql else "MASTER_GTID_WAIT"
+        asked = f"SELECT {waiting}({db_sql.text(position)}, {within});\n"
+        return run(self.run_all, self._local(), stdin=asked, timeout=None).out.strip() == "0"
+
+    def forget_terms(self) -> None:
+        """Have the data count as not seeded."""
+        self._unlogged(f"DROP DATABASE IF EXISTS {DATABASE};\n")
+
+    def begin_at(self, commits: str, term: Term) -> None:
+        """Begin the binlog anew, as if it had had a plain source's commits, and have the data count as seeded."""
+        if self._is_mysql:
+            anew = f"RESET BINARY LOGS AND GTIDS;\nSET GLOBAL gtid_purged = {db_sql.text(commits)};\n"
+        else:
+            anew = f"RESET MASTER;\nSET GLOBAL gtid_binlog_state = {db_sql.text(commits)};\n"
+        self._unlogged(anew + _TABLES + _row(term))
+
+    def _unlogged(self, sql: str) -> None:
+        self._as_root(f"SET SESSION sql_log_bin = 0;\n{sql}", is_closed=True)
+
+    def _as_root(self, sql: str, is_closed: bool) -> None:
+        if self._is_mysql and is_closed:
+            sql = f"SET GLOBAL super_read_only = OFF;\n{sql}SET GLOBAL super_read_only = ON;\n"
+        self._execute(_WRITING + sql)
 
     def ask_to_hand_over(self, term: Term, own_id: int) -> None:
         """Leave a request with the other site, which its monitor finds."""
         row = f"{term.number}, {own_id}, UNIX_TIMESTAMP()"
         argv = self._remote(f"INSERT INTO {DATABASE}.requests (term, asker, at) VALUES ({row})", _OTHER)
-        run(self._run_all, argv, stdin=self._login(), timeout=_OTHER)
+        run(self.run_all, argv, stdin=self._login(), timeout=_OTHER)
 
     def close(self) -> None:
         """Return when no client can commit any more. A session that has locked a table would hold that up."""
@@ -74,11 +116,7 @@ class Servers:
 
     def announce(self, term: Term, own: State) -> None:
         """Commit a term's row, and no more than that where it is the last commit before a hand-over."""
-        sql = f"{_TABLES if not own.term.number else ''}"
-        sql += f"INSERT INTO {DATABASE}.terms (number, writer) VALUES ({term.number}, {term.writer});\n"
-        if self._is_mysql and own.is_closed:
-            sql = f"SET GLOBAL super_read_only = OFF;\n{sql}SET GLOBAL super_read_only = ON;\n"
-        self._execute(_WRITING + sql)
+        self._as_root(_row(term) if own.term.number else _TABLES + _row(term), own.is_closed)
 
     def follow(self) -> None:
         """Replicate from the other site, from where this one's commits end."""
@@ -112,14 +150,14 @@ class Servers:
         # One may have ended by itself.
         kills = "".join(f"KILL CONNECTION {session};\n" for session in ending)
         if ending:
-            run(self._run_all, [*self._local(), "--force"], stdin=kills, answers=(0, 1), timeout=_OWN)
+            run(self.run_all, [*self._local(), "--force"], stdin=kills, answers=(0, 1), timeout=_OWN)
         if ending and not any(not ending & self._clients() for _ in polls(_ENDING, 0.02)):
             raise HadbError(
                 f"sessions of clients have not ended within {_ENDING} s; `salt-run hadb.activity`"
             )
 
     def _clients(self) -> set[int]:
-        lines = run(self._run_all, self._local(), stdin="SHOW PROCESSLIST;\n", timeout=_OWN).out.splitlines()
+        lines = run(self.run_all, self._local(), stdin="SHOW PROCESSLIST;\n", timeout=_OWN).out.splitlines()
         listed = (db_processes.of_row(line.split("\t")) for line in lines)
         return {
             one.session
@@ -134,7 +172,7 @@ class Servers:
         return db_server.local_client(db_client.program(), self.link.socket, raw=False)
 
     def _execute(self, sql: str, hide: Sequence[str] = ()) -> None:
-        db_client.execute(self._run_all, sql, self.link.socket, hide=hide)
+        db_client.execute(self.run_all, sql, self.link.socket, hide=hide)
 
     def _remote(self, sql: str, seconds: int) -> list[str]:
         link = self.link
@@ -147,7 +185,7 @@ class Servers:
 
     def _state(self, argv: Sequence[str], stdin: str, seconds: int) -> State:
         vertical = [*argv, "--vertical", "--column-names"]
-        done = run(self._run_all, vertical, stdin=stdin, answers=(0, 1), timeout=seconds)
+        done = run(self.run_all, vertical, stdin=stdin, answers=(0, 1), timeout=seconds)
         if done.code and not _NO_TERM.search(done.err):
             raise CommandFailed(argv[:1], done.code, "", db_server.said(done.err))
         return state.parse(done.out)

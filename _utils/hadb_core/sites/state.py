@@ -61,12 +61,23 @@ class State(NamedTuple):
     is_closed: bool
     channel: Channel | None
     asker: int
+    is_read_only: bool
+
+    @property
+    def position(self) -> str:
+        """Its commits as a replica waits for them: of MariaDB the last of each domain, which it lists last."""
+        if ":" in self.commits:
+            return self.commits
+        return ",".join({one.partition("-")[0]: one for one in self.commits.split(",")}.values())
 
 
-def question(flavour: str) -> str:
+def question(flavour: str, has_terms: bool = True) -> str:
     """Return the statements for :func:`parse`. The last ones fail on a server that has had no term."""
-    return f"""SELECT @@server_id AS server_id, {_OF_FLAVOUR[flavour]};
-SHOW REPLICA STATUS;
+    of_any = f"""SELECT @@server_id AS server_id, @@read_only AS read_only, {_OF_FLAVOUR[flavour]};
+"""
+    if not has_terms:
+        return of_any
+    return f"""{of_any}SHOW REPLICA STATUS;
 SELECT number, writer FROM {DATABASE}.terms ORDER BY number DESC, writer DESC LIMIT 1;
 SELECT asker FROM {DATABASE}.requests WHERE at > UNIX_TIMESTAMP() - {REQUEST_LIFE}
   AND term = (SELECT MAX(number) FROM {DATABASE}.terms) LIMIT 1;
@@ -88,6 +99,7 @@ def parse(answer: str) -> State:
         is_closed=said["closed"] in ("1", "ON"),
         channel=_channel(said) if "Slave_IO_Running" in said else None,
         asker=int(said.get("asker", 0)),
+        is_read_only=said["read_only"] not in ("0", "OFF"),
     )
 
 

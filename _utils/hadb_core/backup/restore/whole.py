@@ -146,7 +146,7 @@ class Restore:
             yield
 
     def finish_seed(self, user: str, of_source: str) -> Exchanged:
-        """Put that copy in place as it is, with the accounts and the GTIDs of the source, which now has ``of_source``."""
+        """Put that copy in place as it is, with the accounts and GTIDs of the source, which now has ``of_source``."""
         self._kept_gtids = gtids.for_a_standby(self._run_all, self._draft, of_source)
         self._seal(self._seed.about, user)
         return self._exchange(self._volume._replace(datadir=self._draft), lambda: Timeline(""))

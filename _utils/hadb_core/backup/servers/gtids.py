@@ -36,16 +36,21 @@ def domains(run_all: RunAll, copy: Path) -> set[str]:
 
 
 def for_a_standby(run_all: RunAll, copy: Path, of_source: str) -> list[str]:
-    """Keep the trial server's GTIDs, and have it forget whom its original followed. Returns MariaDB's, the last ones last.
-
-    of_source
-        What the source's binlog has now. The backup has only the last GTID of each domain, not that of each server.
-    """
+    """Keep the trial server's GTIDs, and have it forget whom its original followed. Returns :func:`state_at`."""
     db_client.execute(run_all, "RESET REPLICA ALL;\n", trial.SOCKET)
     if trial.flavour() == "mysql":
         (copy / "auto.cnf").unlink(missing_ok=True)
         return []
-    last = _GTID.findall(hot_copy.binlog_info(copy))
+    return state_at(hot_copy.binlog_info(copy), of_source)
+
+
+def state_at(position: str, of_source: str) -> list[str]:
+    """Return MariaDB's last GTID of each server at a position, which has only that of each domain; those come last.
+
+    of_source
+        What the source's binlog has now.
+    """
+    last = _GTID.findall(position)
     earlier = [
         one
         for one in _GTID.findall(of_source)

@@ -1,0 +1,76 @@
+"""A server without hadb moves in under load: follow, compare, promote."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+from chroots import in_faults
+from database_chroot import Failed
+from scenario.wait import until
+from two_sites import PASSWORD, PATIENCE, Side, identity, writing
+
+from hadb_core.database import db_sites
+from hadb_core.sites import moving_in
+
+_BACKUP = "mariadb-backup --no-defaults --target-dir=/run/seed"
+
+
+@pytest.fixture(
+    params=[
+        ("bookworm", "trixie", "dump"),
+        ("trixie", "trixie", "backup"),
+        *in_faults(("mysql-8.4", "mysql-8.4", "dump")),
+    ],
+    ids="-".join,
+)
+def old_and_new(request, sites, tmp_path):
+    *suites, kind = request.param
+    pem = identity(tmp_path)
+    old, new = Side(sites(suites[0]), 1, pem), Side(sites(suites[1]), 9, pem, **db_sites.OF_MOVING_IN)
+    old.site.query(
+        f"GRANT SELECT ON *.* TO {db_sites.ACCOUNT}",
+        "CREATE TABLE shop.kinds (f FLOAT, t TIMESTAMP NULL, name VARCHAR(9), j JSON)",
+        "INSERT INTO shop.kinds VALUES (0.5, NOW(), 'Größe', '[1]'), (NULL, NULL, NULL, NULL)",
+    )
+    new.link_to(old.site.port, is_plain=True)
+    new.site.pillar["hadb"]["other_site"] = {
+        "begins_as": "standby",
+        "password": PASSWORD,
+        "seed": "/run/seed",
+    }
+    new.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False))")
+    new.keep()
+    yield old, new, kind
+    new.stop_keeping()
+
+
+def seed(old, new, kind):
+    login = "--socket=/run/mysqld/mysqld.sock --user=root"
+    dump = moving_in.DUMP[old.site.flavour].replace("...", f"shop {login} >/run/seed")
+    backup = f"{_BACKUP} --backup --datadir=/dbmnt/mysql {login} && {_BACKUP} --prepare"
+    old.site.run(["sh", "-c", dump if kind == "dump" else backup])
+    shutil.move(old.site.outside("/run/seed"), new.site.outside("/run/seed"))
+    new.site.call("dbsite.seed", replace=True)
+
+
+def test_no_row_is_lost_no_account_comes_along_and_a_difference_stops_the_promotion(old_and_new):
+    old, new, kind = old_and_new
+    with writing(old, new) as taken:
+        until(lambda: len(taken) > 5, PATIENCE, "no writes", 0.1)
+        seed(old, new, kind)
+        old.site.query("CREATE USER stranger")
+        new.wait_for()
+        with pytest.raises(Failed, match="still takes writes"):
+            new.promote()
+    assert {site for _, site in taken} == {1}
+    unlogged = ("SET sql_log_bin = 0", "UPDATE shop.kinds SET f = -f")
+    old.site.query("SET GLOBAL read_only = ON", *unlogged)
+    with pytest.raises(Failed, match=r"rows differ in shop\.kinds"):
+        new.promote()
+    old.site.query(*unlogged)
+    new.promote()
+    assert new.takes(1) and set(new.site.rows()) == {1, *(row for row, _ in taken)}
+    assert not new.site.query("SELECT 1 FROM mysql.user WHERE user = 'stranger'") and new.wait_for()
+    old.site.query("SET GLOBAL read_only = OFF")
+    new.wait_for("two-writers")
