@@ -39,7 +39,7 @@ def old_and_new(request, sites, tmp_path):
         "password": PASSWORD,
         "seed": "/run/seed",
     }
-    new.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False))")
+    new.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, print)")
     new.keep()
     yield old, new, kind
     new.stop_keeping()

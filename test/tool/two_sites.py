@@ -61,6 +61,8 @@ class Side:
         tls = dict.fromkeys(("ssl_cert", "ssl_key", "ssl_ca"), "/etc/hadb/site.pem")
         site.pillar = {"hadb": {"other_site": dict(OF_PILLAR), "backup": {"directory": PLACE}}}
         self.settings = {**db_sites.settings(site.flavour, number), **tls, **settings}
+        # Both are copies of one instance, and MySQL follows no server with its own UUID.
+        (site.datadir / "auto.cnf").unlink(missing_ok=True)
         site.restart(**self.settings)
         site.query(
             "CREATE USER nova@'%'",

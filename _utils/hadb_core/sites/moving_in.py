@@ -11,7 +11,7 @@ from pathlib import Path
 
 from hadb_core import files
 from hadb_core.backup.servers import gtids, hot_copy, trial
-from hadb_core.database import db_datadir, db_facts, db_server, db_sql
+from hadb_core.database import db_datadir, db_facts, db_sql
 from hadb_core.effects import db_client
 from hadb_core.errors import Refused
 from hadb_core.findings import first_few
@@ -30,6 +30,10 @@ _POSITION = re.compile(
     r"^(?:--|/\*) SET (?:GLOBAL gtid_slave_pos|@@GLOBAL.GTID_PURGED)='\+?([^']*)'", re.MULTILINE
 )
 _SEED_AGAIN = "make a new seed of all its databases, then `salt-run hadb.restore standby=True replace=True`"
+_OF_A_COPY = (
+    *("--no-defaults", f"--socket={trial.SOCKET}", "--user=root", "--skip-ssl", "--max-allowed-packet=1G"),
+    *("--routines", "--events", "--add-drop-database", "--databases"),
+)
 _AROUND = 1 << 20  # bytes at either end of a dump, one of which has the position
 _COLUMNS = """SELECT JSON_OBJECT('table', JSON_ARRAY(TABLE_SCHEMA, TABLE_NAME), 'column', COLUMN_NAME)
 FROM information_schema.COLUMNS JOIN information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME)
@@ -49,14 +53,7 @@ def load(run_all: RunAll, servers: Servers, seed: Path, source: State, config: s
         with files.scratch(copy := Path(db_datadir.partial_of(link.datadir))):
             run(run_all, ["cp", "--recursive", "--no-target-directory", str(seed), str(copy)], timeout=None)
             with trial.serving(run_all, copy, config, more=["--skip-grant-tables"]):
-                how = db_server.local_client(db_client.which(["mariadb-dump"]), trial.SOCKET)[:5]
-                how += [
-                    "--routines",
-                    "--events",
-                    "--add-drop-database",
-                    "--max-allowed-packet=1G",
-                    "--databases",
-                ]
+                how = [db_client.which(["mariadb-dump"]), *_OF_A_COPY]
                 pipes.pour([*how, *trial.tables(run_all, trial.SOCKET)], link, is_logged=False)
     else:
         pipes.pour(["cat", str(seed)], link, is_logged=False)
