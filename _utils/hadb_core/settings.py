@@ -257,6 +257,7 @@ class OtherSite(_OtherSite, total=False):
     cluster_name: str
     port: int
     nodes: list[str]
+    without_hadb: bool
     seed: str
     backups: str
 

@@ -33,13 +33,14 @@ def old_and_new(request, sites, tmp_path):
         "CREATE TABLE shop.kinds (f FLOAT, t TIMESTAMP NULL, name VARCHAR(9), j JSON)",
         "INSERT INTO shop.kinds VALUES (0.5, NOW(), 'Größe', '[1]'), (NULL, NULL, NULL, NULL)",
     )
-    new.link_to(old.site.port, is_plain=True)
+    new.link_to(old.site.port, is_plain=True, is_moving_in=True)
     new.site.pillar["hadb"]["other_site"] = {
         "begins_as": "standby",
         "password": PASSWORD,
         "seed": "/run/seed",
+        "without_hadb": True,
     }
-    new.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, print)")
+    new.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, repr)")
     new.keep()
     yield old, new, kind
     new.stop_keeping()
@@ -52,6 +53,23 @@ def seed(old, new, kind):
     old.site.run(["sh", "-c", dump if kind == "dump" else backup])
     shutil.move(old.site.outside("/run/seed"), new.site.outside("/run/seed"))
     new.site.call("dbsite.seed", replace=True)
+
+
+def test_a_replica_without_hadb_is_watched(sites, tmp_path):
+    pem = identity(tmp_path)
+    source, replica = Side(sites(), 7, pem), Side(sites(), 2, pem, read_only="ON")
+    source.link_to(replica.site.port, is_plain=True)
+    source.call("record.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, repr)")
+    assert "it has no source" in source.wait_for("standby-stopped")["standby-stopped"]
+    ((position,),) = source.site.query("SELECT @@gtid_binlog_pos")
+    replica.site.query("RESET MASTER", f"SET GLOBAL gtid_binlog_state = '{position}'")
+    replica.link_to(source.site.port)
+    replica.call("both.follow()")
+    assert source.wait_for()
+    replica.site.insert(1)
+    assert source.takes(1) and source.wait_for("standby-stopped")
+    replica.cut_power()
+    assert source.wait_for("site-silent")
 
 
 def test_no_row_is_lost_no_account_comes_along_and_a_difference_stops_the_promotion(old_and_new):

@@ -100,7 +100,7 @@ class Side:
     def findings(self):
         sight = "keeper.look(both, record.read('/dbmnt/mysql'))"
         return self.call(
-            f"{{one.code: one.found for one in health.findings({sight}, 'there', both.link.is_plain)}}"
+            f"{{one.code: one.found for one in health.findings({sight}, 'there', both.link.is_moving_in)}}"
         )
 
     def wait_for(self, *codes):

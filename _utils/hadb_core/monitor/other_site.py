@@ -62,7 +62,9 @@ class OtherSite:
             if other := link.read():
                 self._sight = keeper.keep(Servers(directly, other), lambda line: print(line, flush=True))
                 self._found = (
-                    list(health.findings(self._sight, other.address, other.is_plain)) if self._sight else []
+                    list(health.findings(self._sight, other.address, other.is_moving_in))
+                    if self._sight
+                    else []
                 )
         except (HadbError, OSError) as error:
             remedy = error.remedy if isinstance(error, Refused) else "see the server's error log"

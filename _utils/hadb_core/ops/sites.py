@@ -61,7 +61,8 @@ def _link_text(host: Host) -> str:
         flavour=database["flavour"],
         socket=database["socket"],
         datadir=database["datadir"],
-        is_plain="seed" in other,
+        is_plain=other.get("without_hadb", False),
+        is_moving_in="seed" in other,
     )
     return json.dumps(wanted._asdict()) + "\n"
 
@@ -115,7 +116,7 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
     source = servers.other()
     if source.is_closed or source.term.writer != source.server_id or source.term < role.term:
         raise Refused(f"the site at {servers.link.address} is not the source", "`salt-run hadb.status` there")
-    if servers.link.is_plain:
+    if servers.link.is_moving_in:
         return _seed_plain(host, servers, source, replace, test, teller(host, progress))
     socket, directory = database["socket"], _of_other_site(host)
     server = exchange.Server(host.run_all, socket)

@@ -43,17 +43,13 @@ def faults(document: Mapping[str, Any]) -> Iterator[str]:
     if "other_site" not in document:
         return
     other, database = document["other_site"], document["database"]
-    if "seed" not in other:
-        examples = {"cluster_name": "south", "nodes": "[10.30.0.11, 10.30.0.12]"}
-        yield from (
-            fault(f"{KEY}:{key}", "is missing", f"{key}: {one}")
-            for key, one in examples.items()
-            if key not in other
-        )
-    elif other["begins_as"] != "standby":
-        yield fault(
-            f"{KEY}:begins_as", "is source, but a server without hadb can only move in", "begins_as: standby"
-        )
+    is_plain, is_standby = other.get("without_hadb"), other["begins_as"] == "standby"
+    needed = {} if is_plain else {"cluster_name": "south"}
+    needed |= {"seed": "/backup/old.sql"} if is_plain and is_standby else {"nodes": "[10.30.0.11]"}
+    for key in sorted(needed.keys() - other.keys()):
+        yield fault(f"{KEY}:{key}", "is missing", f"{key}: {needed[key]}")
+    if "seed" in other and "seed" not in needed:
+        yield f"{KEY}:seed: is only for the standby of a server `without_hadb`; remove it"
     if other.get("cluster_name") == document["cluster_name"]:
         yield fault(
             f"{KEY}:cluster_name",

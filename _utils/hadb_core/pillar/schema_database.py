@@ -274,6 +274,7 @@ OTHER_SITE = record(
             "The addresses of its nodes.", address("An address.", "10.30.0.11"), minItems=1, maxItems=20
         ),
         "password": secret("Of the account `hadb_site`; the same at both sites.", 32),
+        "without_hadb": flag("true: it is a single server or a Galera node, which moves in or is a replica."),
         "seed": path(
             "Only for a source without hadb: its dump or its prepared mariadb-backup, on both nodes.",
             "/backup/old.sql",

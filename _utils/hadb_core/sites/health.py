@@ -18,11 +18,11 @@ def lag(sight: Sight) -> int | None:
     return channel.lag if channel else None
 
 
-def findings(sight: Sight, address: str, is_plain: bool = False) -> Iterator[Finding]:
+def findings(sight: Sight, address: str, is_moving_in: bool = False) -> Iterator[Finding]:
     """Yield what is wrong now. Most of it is also seen for some seconds in each failover."""
     role, other, channel = sight.role, sight.other, _of_standby(sight)
     # A server that has moved in is not to follow.
-    if is_plain and role.is_writer and (not other or other.is_closed):
+    if is_moving_in and role.is_writer and (not other or other.is_closed):
         return
     if not other:
         what = "standby" if role.is_writer else "source"

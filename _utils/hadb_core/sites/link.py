@@ -13,8 +13,8 @@ FILE = "/etc/hadb/other-site.json"
 class Link(NamedTuple):
     """The other site's VIP, with the account and the CA for it; and this site's own server.
 
-    is_plain
-        The other site is a server without hadb, which is moving in.
+    is_plain, is_moving_in
+        The other site is a server without hadb; and it is this site's source, not its replica.
     """
 
     address: str
@@ -26,6 +26,7 @@ class Link(NamedTuple):
     socket: str
     datadir: str
     is_plain: bool = False
+    is_moving_in: bool = False
 
 
 def read() -> Link | None:

@@ -43,7 +43,7 @@ def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell)
     is_rival = bool(other and not other.is_closed and other.term.number >= role.term.number)
     if role.is_writer and not is_rival:
         return {"is_changed": False, "is_forced": False, "commits": sight.own.commits, "warnings": []}
-    if servers.link.is_plain and other and not role.is_writer and not force:
+    if servers.link.is_moving_in and other and not role.is_writer and not force:
         return _move_in(servers, sight, test, tell)
     # Where both write, or neither does, only an operator knows which one is to.
     is_forced = role.is_writer or not other or (other.is_closed and other.term.writer != sight.own.server_id)

@@ -46,7 +46,7 @@ class Change(enum.Enum):
 
     HAND_OVER = "the other site has asked to write"
     TAKE_OVER = "the other site has handed over"
-    SUPERSEDED = "the other site was promoted"
+    SUPERSEDED = "the other site writes in a later term"
 
 
 def due(role: Role, seen: Seen, own_id: int, other_id: int) -> tuple[Change, Role] | None:

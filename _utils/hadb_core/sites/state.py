@@ -74,11 +74,11 @@ class State(NamedTuple):
 def question(flavour: str, has_terms: bool = True) -> str:
     """Return the statements for :func:`parse`. The last ones fail on a server that has had no term."""
     of_any = f"""SELECT @@server_id AS server_id, @@read_only AS read_only, {_OF_FLAVOUR[flavour]};
+SHOW REPLICA STATUS;
 """
     if not has_terms:
         return of_any
-    return f"""{of_any}SHOW REPLICA STATUS;
-SELECT number, writer FROM {DATABASE}.terms ORDER BY number DESC, writer DESC LIMIT 1;
+    return f"""{of_any}SELECT number, writer FROM {DATABASE}.terms ORDER BY number DESC, writer DESC LIMIT 1;
 SELECT asker FROM {DATABASE}.requests WHERE at > UNIX_TIMESTAMP() - {REQUEST_LIFE}
   AND term = (SELECT MAX(number) FROM {DATABASE}.terms) LIMIT 1;
 """
