@@ -6,6 +6,8 @@ import zlib
 from typing import Any
 
 ACCOUNT, DATABASE = "hadb_site", "hadb_sites"
+CLOSED = {"read_only": "ON", "transaction_read_only": "ON"}
+"""What ocf:hadb:server starts a standby with. The first alone would let an account with all privileges write."""
 OF_MOVING_IN = {"replicate_wild_ignore_table": "mysql.%"}
 """With this, what a source without hadb does to its accounts stays there."""
 
@@ -21,21 +23,9 @@ def settings(flavour: str, number: int) -> dict[str, Any]:
     shared = {"server_id": number, "relay_log": "relay", "relay_log_recovery": "ON"}
     if flavour == "mysql":
         return shared | {"gtid_mode": "ON", "enforce_gtid_consistency": "ON", "replica_net_timeout": 5}
-    # See `closed`. Only one thread runs that statement.
+    # See CLOSED. Only one thread runs that statement.
     applying = {"init_slave": "SET SESSION TRANSACTION READ WRITE", "slave_parallel_threads": 0}
     return shared | applying | {"log_slave_updates": "ON", "gtid_strict_mode": "ON", "slave_net_timeout": 5}
-
-
-def closed(flavour: str) -> dict[str, str]:
-    """Return the settings with which ocf:hadb:server starts a standby.
-
-    MariaDB lets an account with all privileges write to a read-only server, so its transactions are read-only too.
-    """
-    return (
-        {"super_read_only": "ON"}
-        if flavour == "mysql"
-        else {"read_only": "ON", "transaction_read_only": "ON"}
-    )
 
 
 def grants(flavour: str) -> dict[str, str]:

@@ -72,7 +72,6 @@ def conform(servers: Servers, sight: Sight) -> None:
     # Also where it seems to be closed: that may have been cut off, and the row has to be the last commit.
     if not role.is_writer and (owes_row or not own.is_closed):
         servers.close()
-        own = own._replace(is_closed=True)
     if owes_row:
         servers.announce(role.term, own)
     if role.is_writer and own.is_closed:

@@ -13,9 +13,9 @@ from hadb_core.sites.link import Link
 
 
 def pour(read: Sequence[str], link: Link, *, is_logged: bool) -> None:
-    """Run what a program prints. MySQL is left open to root, until the monitor closes it again."""
-    opening = "GLOBAL super_read_only = OFF" if link.flavour == "mysql" else "SESSION tx_read_only = 0"
-    first = f"--init-command=SET {opening}, SESSION sql_log_bin = {int(is_logged)}"
+    """Run what a program prints."""
+    writing = "transaction_read_only" if link.flavour == "mysql" else "tx_read_only"
+    first = f"--init-command=SET SESSION {writing} = 0, SESSION sql_log_bin = {int(is_logged)}"
     write = [*db_server.local_client(db_client.program(), link.socket), "--max-allowed-packet=1G", first]
     reader = start(read, stdin=subprocess.DEVNULL)
     assert reader.stdout and reader.stderr

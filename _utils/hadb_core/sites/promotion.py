@@ -142,8 +142,7 @@ def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> s
         term = roles.following(stored, sight.seen, sight.own.server_id)
         role = Role(term, is_writer=True, is_announced_here=True)
         record.write(servers.link.datadir, role)
-        # MySQL's may have been left half open for the archive.
-        keeper.conform(servers, sight._replace(role=role, own=sight.own._replace(is_closed=True)))
+        keeper.conform(servers, sight._replace(role=role))
         return sight.own.commits
 
 

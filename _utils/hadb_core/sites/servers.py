@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from hadb_core.database import db_processes, db_server, db_sql
 from hadb_core.database.db_sites import DATABASE
 from hadb_core.effects import db_client
+from hadb_core.effects.db_contents import UNLOGGED
 from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.process import RunAll, run
 from hadb_core.sites import state
@@ -76,7 +77,7 @@ class Servers:
 
     def forget_terms(self) -> None:
         """Have the data count as not seeded."""
-        self._unlogged(f"DROP DATABASE IF EXISTS {DATABASE};\n")
+        self._execute(f"{_WRITING}{UNLOGGED}DROP DATABASE IF EXISTS {DATABASE};\n")
 
     def begin_at(self, commits: str, term: Term) -> None:
         """Begin the binlog anew, as if it had had a plain source's commits, and have the data count as seeded."""
@@ -84,39 +85,23 @@ class Servers:
             anew = f"RESET BINARY LOGS AND GTIDS;\nSET GLOBAL gtid_purged = {db_sql.text(commits)};\n"
         else:
             anew = f"RESET MASTER;\nSET GLOBAL gtid_binlog_state = {db_sql.text(commits)};\n"
-        self._unlogged(anew + _TABLES + _row(term))
-
-    def _unlogged(self, sql: str) -> None:
-        self._as_root(f"SET SESSION sql_log_bin = 0;\n{sql}", is_closed=True)
-
-    def _as_root(self, sql: str, is_closed: bool) -> None:
-        if self._is_mysql and is_closed:
-            sql = f"SET GLOBAL super_read_only = OFF;\n{sql}SET GLOBAL super_read_only = ON;\n"
-        self._execute(_WRITING + sql)
-
-    def ask_to_hand_over(self, term: Term, own_id: int) -> None:
-        """Leave a request with the other site, which its monitor finds."""
-        row = f"{term.number}, {own_id}, UNIX_TIMESTAMP()"
-        argv = self._remote(f"INSERT INTO {DATABASE}.requests (term, asker, at) VALUES ({row})", _OTHER)
-        run(self.run_all, argv, stdin=self._login(), timeout=_OTHER)
+        self._execute(_WRITING + UNLOGGED + anew + _TABLES + _row(term))
 
     def close(self) -> None:
         """Return when no client can commit any more. A session that has locked a table would hold that up."""
-        if not self._is_mysql:
-            # It holds only for new sessions.
-            self._execute("SET GLOBAL TRANSACTION READ ONLY;\n")
+        # It holds only for new sessions.
+        self._execute("SET GLOBAL TRANSACTION READ ONLY;\n")
         self._end_clients()
-        self._execute(f"SET GLOBAL {'super_read_only' if self._is_mysql else 'read_only'} = ON;\n")
+        self._execute("SET GLOBAL read_only = ON;\n")
 
     def open(self) -> None:
-        """Let clients write. Those that have come to MariaDB meanwhile have read-only sessions, which are ended."""
+        """Let clients write. Those that have come meanwhile have read-only sessions, which are ended."""
         self._execute("SET GLOBAL read_only = OFF;\nSET GLOBAL TRANSACTION READ WRITE;\n")
-        if not self._is_mysql:
-            self._end_clients()
+        self._end_clients()
 
     def announce(self, term: Term, own: State) -> None:
         """Commit a term's row, and no more than that where it is the last commit before a hand-over."""
-        self._as_root(_row(term) if own.term.number else _TABLES + _row(term), own.is_closed)
+        self._execute(_WRITING + ("" if own.term.number else _TABLES) + _row(term))
 
     def follow(self) -> None:
         """Replicate from the other site, from where this one's commits end."""
