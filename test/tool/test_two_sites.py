@@ -150,6 +150,7 @@ def test_a_standby_is_seeded_again_under_a_writer_makes_backups_and_refuses_a_re
 def test_both_sites_tell_of_an_error_without_its_values(pair):
     north, south = pair
     south.site.query(
+        *["SET GLOBAL super_read_only = OFF"] * (south.site.flavour == "mysql"),
         "SET SESSION TRANSACTION READ WRITE",
         "SET sql_log_bin = 0",
         "INSERT INTO shop.sold VALUES (4711, 0)",

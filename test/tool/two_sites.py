@@ -125,7 +125,7 @@ class Side:
 
     def boot(self):
         """Start the server as ocf:hadb:server does, without the keeper."""
-        closed = {} if self.call("start.may_write('/dbmnt/mysql')") else db_sites.CLOSED
+        closed = {} if self.call("start.may_write('/dbmnt/mysql')") else db_sites.CLOSED[self.site.flavour]
         self.site.set(**self.settings, **closed)
         self.site.start()
         self.site.set(**self.settings)
@@ -135,7 +135,7 @@ class Side:
         name = source.site.backup()
         shutil.copytree(source.site.share / name, self.site.outside(OF_PILLAR["backups"]) / name)
         # The stand-in for Pacemaker starts the server by its option file alone.
-        self.site.set(**self.settings, **db_sites.CLOSED)
+        self.site.set(**self.settings, **db_sites.CLOSED[self.site.flavour])
         try:
             return self.site.call("dbsite.seed", replace=True)
         finally:

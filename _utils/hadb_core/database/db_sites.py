@@ -6,8 +6,8 @@ import zlib
 from typing import Any
 
 ACCOUNT, DATABASE = "hadb_site", "hadb_sites"
-CLOSED = {"read_only": "ON", "transaction_read_only": "ON"}
-"""What ocf:hadb:server starts a standby with. The first alone would let an account with all privileges write."""
+CLOSED = {"mariadb": {"read_only": "ON", "transaction_read_only": "ON"}, "mysql": {"super_read_only": "ON"}}
+"""What ocf:hadb:server starts a standby with. ``read_only`` alone lets an account with all privileges write."""
 OF_MOVING_IN = {"replicate_wild_ignore_table": "mysql.%"}
 """With this, what a source without hadb does to its accounts stays there."""
 

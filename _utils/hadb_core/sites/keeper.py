@@ -70,7 +70,7 @@ def conform(servers: Servers, sight: Sight) -> None:
         servers.stop_following()
     owes_row = roles.owes_row(role, own.term)
     # Also where it seems to be closed: that may have been cut off, and the row has to be the last commit.
-    if not role.is_writer and (owes_row or not own.is_closed):
+    if (owes_row and own.is_closed) or (not role.is_writer and (owes_row or not own.is_closed)):
         servers.close()
     if owes_row:
         servers.announce(role.term, own)

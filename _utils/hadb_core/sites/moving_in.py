@@ -47,6 +47,7 @@ def load(run_all: RunAll, servers: Servers, seed: Path, source: State, config: s
     link = servers.link
     position = position_of(run_all, seed, link.flavour)
     servers.stop_following()
+    servers.close()
     servers.forget_terms()
     tell(f"Loading {seed}")
     if seed.is_dir():

@@ -155,6 +155,7 @@ def _complete_from(archive: str, servers: Servers, tell: Tell) -> list[str]:
         if not (logs := leftovers.archived(share.catalog(archive), own)):
             return [f"{archive} has no later binlogs of the other site"]
         tell("Applying what the archive has beyond that")
+        servers.close()
         leftovers.apply(servers.link, own, logs)
     except (HadbError, OSError) as error:
         return [f"not all of the archive is applied: {error}"]

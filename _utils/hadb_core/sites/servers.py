@@ -32,8 +32,9 @@ _FOLLOW = {
     # After a time as the writer, the position as a replica is that of long ago.
     "mariadb": "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos;\n"
     "CHANGE MASTER TO MASTER_USE_GTID = slave_pos, {options};\n",
-    # It would give up after ten tries.
-    "mysql": "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, SOURCE_RETRY_COUNT = 2000000000, {options};\n",
+    # Its applier does not start while transactions are read-only. It would give up after ten tries.
+    "mysql": "SET GLOBAL super_read_only = ON;\nSET GLOBAL TRANSACTION READ WRITE;\n"
+    "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, SOURCE_RETRY_COUNT = 2000000000, {options};\n",
 }
 
 
@@ -88,11 +89,11 @@ class Servers:
         self._execute(_WRITING + UNLOGGED + anew + _TABLES + _row(term))
 
     def close(self) -> None:
-        """Return when no client can commit any more. A session that has locked a table would hold that up."""
+        """Return when no client can commit any more, but root can. A session that has locked a table is ended first."""
         # It holds only for new sessions.
         self._execute("SET GLOBAL TRANSACTION READ ONLY;\n")
         self._end_clients()
-        self._execute("SET GLOBAL read_only = ON;\n")
+        self._execute("SET GLOBAL read_only = ON;\n" + "SET GLOBAL super_read_only = OFF;\n" * self._is_mysql)
 
     def open(self) -> None:
         """Let clients write. Those that have come meanwhile have read-only sessions, which are ended."""

@@ -15,7 +15,7 @@ REQUEST_LIFE = 20
 _OF_FLAVOUR = {
     "mariadb": "@@gtid_binlog_state AS commits, @@log_slave_updates AS passes_on, @@GLOBAL.tx_read_only AS closed",
     "mysql": "@@GLOBAL.gtid_executed AS commits, @@log_replica_updates AS passes_on, "
-    "@@GLOBAL.transaction_read_only AS closed",
+    "@@GLOBAL.transaction_read_only OR @@super_read_only AS closed",
 }
 # A line of the client's --vertical output; a value may go on in further lines.
 _FIELD = re.compile(r"^ *(\w+): ?(.*(?:\n(?! *\w+: ?$| *\w+: |\*{9}).+)*)", re.MULTILINE)
