@@ -170,7 +170,9 @@ def _status(cluster: str | None) -> dict[str, Any]:
     # Only hadb's own agent leaves a note of when it has switched a node off.
     remembered = ["fenced"] if cib_fencing.gives_head_start(settings) else []
     offsite = ["offsite"] if "offsite" in settings.get("backup", {}) else []
-    facts = master.facts(["cluster", "takeover", "drill", *remembered, *offsite], quick=True, upgrades=False)
+    site = ["site"] if "other_site" in settings else []
+    topics = ["cluster", "takeover", "drill", *remembered, *offsite, *site]
+    facts = master.facts(topics, quick=True, upgrades=False)
     views = {
         node: known["cluster"]
         for node, known in facts.items()
@@ -219,6 +221,7 @@ def _status(cluster: str | None) -> dict[str, Any]:
         "holds": holds,
         "findings": headline.findings(*seen) + listing.entries(absent(settings["nodes"], facts), WARNING),
         **({"offsite": tables.offsite(facts.get(where, {}).get("offsite"), time.time())} if offsite else {}),
+        **({"site": tables.site(facts.get(where, {}).get("site"))} if site else {}),
     }
     return _shown_status(found, summary, functools.partial(tables.status, found))
 

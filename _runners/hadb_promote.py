@@ -46,5 +46,5 @@ def promote(cluster: str | None = None, force: bool = False, test: bool = False)
         "result": f"{name} {verb} the writes{'' if done['is_changed'] else ' already'}",
         "clients connect to": [f"{vip['address']} port {port}" for vip in pair.settings["vips"].values()],
     }
-    forced = {"has all commits up to": done["commits"], "warnings": done["warnings"]}
-    return result | {key: value for key, value in forced.items() if value and done["is_forced"]}
+    told = {"has all commits up to": done["is_forced"] and done["commits"], "warnings": done["warnings"]}
+    return result | {key: value for key, value in told.items() if value}

@@ -8,13 +8,12 @@ from functools import partial
 from typing import Any
 
 from hadb_core.database import db_access, db_content, db_datadir, db_paths
-from hadb_core.effects import db_contents, server_paths
+from hadb_core.effects import db_contents, server_paths, site_role
 from hadb_core.errors import HadbError, Invalid
 from hadb_core.ops import server, server_instance
 from hadb_core.outcome import StateResult, carry_out, converge
 from hadb_core.pillar import access
 from hadb_core.plan import Plan, Step
-from hadb_core.sites import record
 from hadb_minion import host
 
 __virtualname__ = "dbinstance"
@@ -135,7 +134,7 @@ def content_present(
     }
     try:
         target = access.wanted(wanted, here.pillar)
-        if (role := record.read(name)) and not role.is_writer:
+        if site_role.is_standby(name):
             return {
                 "name": name,
                 "result": True,

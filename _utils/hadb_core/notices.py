@@ -10,6 +10,8 @@ from hadb_core.findings import Finding, finding
 FITNESS, SERVICE, BACKUP = "hadb-fitness", "hadb-service", "hadb-backup"
 # A private attribute: when the newest copy off the site was begun, in seconds since 1970.
 OFFSITE = "hadb-offsite"
+# A private attribute: the role of a site that has another, and the lag.
+SITE = "hadb-site"
 # A private attribute: digests of the files that the server only reads.
 FILES = "hadb-files"
 # A private attribute: why clients are not served. Both nodes' journals note each change of it, for hadb.history.

@@ -259,6 +259,7 @@ class OtherSite(_OtherSite, total=False):
     nodes: list[str]
     without_hadb: bool
     seed: str
+    old_password: str
     backups: str
 
 

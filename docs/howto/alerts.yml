@@ -65,6 +65,14 @@ groups:
           summary: No node of {{ or $labels.exported_cluster $labels.cluster }} at {{ $labels.vip }} serves the database's clients
           remedy: salt-run hadb.status
 
+      - alert: DatabaseSitesDisagree
+        expr: group without (code, severity) (hadb_finding{code=~"two-writers|no-writer"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ or $labels.exported_cluster $labels.cluster }} and its other site both take writes, or neither does"
+          remedy: salt-run hadb.status
+
       - alert: DatabaseClientsWait
         # Without the code, so that one cause that follows another does not start the five minutes anew.
         expr: group without (code, severity) (hadb_finding{code=~"writes-blocked|rows-blocked|disk-slow|connections-full"})

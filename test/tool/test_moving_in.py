@@ -40,7 +40,7 @@ def old_and_new(request, sites, tmp_path):
         "seed": "/run/seed",
         "without_hadb": True,
     }
-    new.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, repr)")
+    new.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, repr)")
     new.keep()
     yield old, new, kind
     new.stop_keeping()
@@ -59,7 +59,7 @@ def test_a_replica_without_hadb_is_watched(sites, tmp_path):
     pem = identity(tmp_path)
     source, replica = Side(sites(), 7, pem), Side(sites(), 2, pem, read_only="ON")
     source.link_to(replica.site.port, is_plain=True)
-    source.call("record.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, repr)")
+    source.call("site_role.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, repr)")
     assert "it has no source" in source.wait_for("standby-stopped")["standby-stopped"]
     ((position,),) = source.site.query("SELECT @@gtid_binlog_pos")
     replica.site.query("RESET MASTER", f"SET GLOBAL gtid_binlog_state = '{position}'")

@@ -19,8 +19,10 @@ def pair(request, sites, tmp_path):
     try:
         north.link_to(south.site.port)
         south.link_to(north.site.port)
-        north.call("record.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, print)")
-        south.call("record.write('/dbmnt/mysql', Role(Term(0, 0), False))")
+        north.call(
+            "site_role.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, print)"
+        )
+        south.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False))")
         south.seed_from(north)
         north.keep()
         south.keep()
@@ -64,7 +66,7 @@ def test_a_hand_over_that_is_cut_off_after_its_decision_ends_by_itself(pair):
     north, south = pair
     north.stop_keeping()
     assert north.takes(1)
-    north.call("record.write('/dbmnt/mysql', Role(Term(2, 9), False, True))")
+    north.call("site_role.write('/dbmnt/mysql', Role(Term(2, 9), False, True))")
     north.cut_power()
     north.boot()
     assert not north.takes(2) and not south.takes(2)

@@ -30,8 +30,9 @@ _CALL = """
 import json, sys
 from hadb_core.errors import HadbError
 from hadb_core.process import directly
-from hadb_core.sites import health, keeper, link, record, servers, start
-from hadb_core.sites.roles import Role, Term
+from hadb_core.effects import site_role
+from hadb_core.sites import health, keeper, link, servers, start
+from hadb_core.database.db_roles import Role, Term
 both = servers.Servers(directly, link.read())
 try:
     print(json.dumps({"value": eval(sys.argv[1])}))
@@ -98,7 +99,7 @@ class Side:
         return self.site.call("dbsite.promote", force=force)
 
     def findings(self):
-        sight = "keeper.look(both, record.read('/dbmnt/mysql'))"
+        sight = "keeper.look(both, site_role.read('/dbmnt/mysql'))"
         return self.call(
             f"{{one.code: one.found for one in health.findings({sight}, 'there', both.link.is_moving_in)}}"
         )

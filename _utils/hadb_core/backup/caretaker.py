@@ -11,7 +11,7 @@ from hadb_core.backup.save import purging
 from hadb_core.backup.store import attempts, instance, schedule, settings, share
 from hadb_core.backup.tables import swap
 from hadb_core.database import db_datadir
-from hadb_core.effects import reserve_file, turn, unfinished
+from hadb_core.effects import reserve_file, site_role, turn, unfinished
 from hadb_core.errors import HadbError, Refused, reason
 from hadb_core.process import ANY_ANSWER, directly, run
 
@@ -61,7 +61,8 @@ class Caretaker:
         self._finish_restore(volume)
 
     def _finish_restore(self, volume: instance.Volume) -> None:
-        if not (volume.datadir / unfinished.WORK).exists():
+        # A standby has that database while its source restores.
+        if not (volume.datadir / unfinished.WORK).exists() or site_role.is_standby(volume.datadir):
             return
         # A restore that is still running has the turn.
         with contextlib.suppress(Refused), turn.scope():

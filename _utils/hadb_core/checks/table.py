@@ -121,6 +121,7 @@ CHECKS = (
     Check("two-writers", WARNING, ACTIVE, By.PROBES),
     Check("no-writer", WARNING, ACTIVE, By.PROBES),
     Check("role-unkept", WARNING, ACTIVE, By.PROBES),
+    Check("standby-needs", WARNING, ACTIVE, By.PROBES),
     Check("site-silent", WARNING, ACTIVE, By.PROBES),
     Check("standby-diverged", WARNING, ACTIVE, By.PROBES),
     Check("standby-stopped", WARNING, ACTIVE, By.PROBES),

@@ -136,6 +136,7 @@ class Monitor:
                 fencing.ATTRIBUTE: fencing.PROVEN if self._fence_test.is_proven else "",
                 clients.ATTRIBUTE: "on",
                 own_port.ATTRIBUTE: own_port.OPEN if self._own_port.is_open else "",
+                **({notices.SITE: self._other_site.summary()} if self._other_site else {}),
                 notices.FILES: here.notes.file_digests,
                 notices.HEALTH: health,
                 notices.PEER_HEALTH: BAD if here.peer_health == BAD else "",

@@ -8,14 +8,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hadb_core.database import db_accounts, db_audit, db_config, db_facts, db_rotation
-from hadb_core.effects import db_client, db_contents
+from hadb_core.effects import db_client, db_contents, site_role
 from hadb_core.errors import Refused
 from hadb_core.findings import Finding
 from hadb_core.host import Host, remote
 from hadb_core.ops.server import SOCKET
 from hadb_core.pillar import access as pillar_access
 from hadb_core.settings import Document
-from hadb_core.sites import record
 
 
 def databases(host: Host, socket: str = SOCKET) -> dict[str, db_facts.Encoding]:
@@ -53,7 +52,7 @@ def access(host: Host, apply: bool = False, close: str | Sequence[str] = ()) -> 
     """
     document, server = _valid_pillar_and_server(host)
     if apply:
-        record.refuse_standby(document["database"]["datadir"])
+        site_role.refuse_standby(document["database"]["datadir"])
     target = pillar_access.wanted(document["database"], host.pillar)
     warnings: list[Finding] = []
     if close:
@@ -95,8 +94,8 @@ def findings(host: Host) -> list[db_audit.Fault]:
         *db_audit.undone(survey.access.changes),
         *server.findings(survey, _vip_addresses(document)),
     ]
-    role = record.read(document["database"]["datadir"])
-    rehearsed = list(server.rehearsal()) if survey.target.has_admin and (not role or role.is_writer) else []
+    may_rehearse = survey.target.has_admin and not site_role.is_standby(document["database"]["datadir"])
+    rehearsed = list(server.rehearsal()) if may_rehearse else []
     return db_audit.faults(found, rehearsed, db_config.wanted(document))
 
 

@@ -21,11 +21,10 @@ from hadb_core.backup.store.progress import Tell, silent, teller
 from hadb_core.backup.store.settings import CONFIG, SOCKET
 from hadb_core.backup.tables import kept, safety_dumps, selection, swap, transfer
 from hadb_core.database import db_datadir
-from hadb_core.effects import db_client, db_contents, turn, unfinished
+from hadb_core.effects import db_client, db_contents, site_role, turn, unfinished
 from hadb_core.errors import Refused
 from hadb_core.host import Host, remote
 from hadb_core.ops import server as server_ops
-from hadb_core.sites import record
 
 
 @remote("dbbackup.restore_database")
@@ -50,7 +49,7 @@ def restore_database(
     live_tables = trial.tables(run_all, socket)
     warnings: list[str] = []
     server = server_ops.health(host, socket)
-    record.refuse_standby(server["datadir"])
+    site_role.refuse_standby(server["datadir"])
     restorable = preparation.begin(run_all, directory, server["datadir"], test)
     catalog = restorable.catalog
     backed_up = {name for one in catalog.backups.values() for name in one.about.get("databases", ())}

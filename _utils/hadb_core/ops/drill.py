@@ -16,7 +16,7 @@ from hadb_core.drill import faults, hardware, record, signs, verdict, writer
 from hadb_core.drill.faults import Fault
 from hadb_core.drill.record import Entry, Site
 from hadb_core.drill.verdict import Commits, View
-from hadb_core.effects import cluster, cluster_control, db_client, installation, journal
+from hadb_core.effects import cluster, cluster_control, db_client, installation, journal, site_role
 from hadb_core.errors import Refused
 from hadb_core.findings import Objection
 from hadb_core.host import Host, remote
@@ -89,6 +89,9 @@ def begin(host: Host, seconds: int, vip: str = "") -> None:
     """Make the writer's table where the server is, and with a ``vip`` start the writer. Both go after ``seconds``."""
     if installation.digest(_CODE / "hadb_core") != installation.digest(installation.SOURCE):
         raise Refused(f"{_CODE} on {socket.gethostname()} is not the master's code", "`salt-run hadb.deploy`")
+    site_role.refuse_standby(
+        host.document()["database"]["datadir"], "a drill counts commits: promote this site for it"
+    )
     stop(host)
     database = host.document()["database"]
     writer.FOLDER.mkdir(mode=0o700, parents=True)

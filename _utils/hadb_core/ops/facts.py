@@ -216,6 +216,7 @@ _READERS: dict[str, Callable[[Host, Document], Facts]] = {
     "feature_set": lambda host, _: {"feature_set": _feature_set(host)},
     "fenced": lambda _, settings: {"fenced": fencing_facts.last_fencing(settings)},
     "luns": lambda host, settings: {"luns": storage_facts.luns(host, settings["storage"])},
+    "site": lambda host, _: {"site": attributes.asked(host.run_all, notices.SITE)},
     "offsite": lambda host, _: {"offsite": attributes.asked(host.run_all, notices.OFFSITE)},
     "ports": lambda host, settings: {"ports": port_trial.trial(host, settings)},
     "reservations": lambda host, settings: {"reservations": storage_facts.reservations(host, settings)},

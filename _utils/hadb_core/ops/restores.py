@@ -14,13 +14,12 @@ from hadb_core.backup.store import instance, manifest, settings, share, timeline
 from hadb_core.backup.store.progress import silent, teller
 from hadb_core.backup.store.settings import CONFIG, DATADIR, SOCKET
 from hadb_core.database import db_datadir
-from hadb_core.effects import db_client, places, turn
+from hadb_core.effects import db_client, places, site_role, turn
 from hadb_core.errors import Refused
 from hadb_core.host import Host, remote
 from hadb_core.ops import database_restores
 from hadb_core.ops import server as server_ops
 from hadb_core.pillar import access
-from hadb_core.sites import record
 
 
 @remote("dbbackup.restore")
@@ -42,7 +41,7 @@ def restore(
     allow_damaged: bool = False,
 ) -> Restored:
     """Stage a backup and its binlogs beside the live data directory, and exchange the two."""
-    record.refuse_standby(datadir)
+    site_role.refuse_standby(datadir)
     goal = timelines.goal(until)
     server = _managed_server(host, datadir, mount_point, socket)
     live_tables = trial.tables(host.run_all, socket) if db_client.ping(host.run_all, socket) else None
@@ -85,7 +84,7 @@ def undo(
     remove: bool = False,
 ) -> Undone:
     """Bring back the data directory that the last restore has replaced, or the databases that ``dump`` names."""
-    record.refuse_standby(datadir)
+    site_role.refuse_standby(datadir)
     turn.take(Path(settings.LOCK), within=0)
     if remove:
         return database_restores.remove_kept(host, str(dump), socket, test)

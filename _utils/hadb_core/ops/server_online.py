@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator
+
 from hadb_core import secret_values
 from hadb_core.database import db_pending
-from hadb_core.effects import db_client, db_drain
+from hadb_core.effects import db_client, db_drain, site_role
 from hadb_core.errors import CommandFailed, NotProven, Refused
 from hadb_core.findings import is_error
 from hadb_core.host import Host, remote
@@ -52,14 +55,29 @@ def upgrade(host: Host, socket: str = server.SOCKET, test: bool = False) -> bool
     if not before["ok"]:
         raise Refused(f"no server answers on this node: {before['error']}", "`salt-run hadb.status` finds it")
     if before["upgrade_due"] and not test:
-        output = host.run(
-            "mariadb-upgrade", "--no-defaults", "--user=root", f"--socket={socket}", timeout=None
-        ).out
+        with _writable(host, before["datadir"], socket):
+            output = host.run(
+                "mariadb-upgrade", "--no-defaults", "--user=root", f"--socket={socket}", timeout=None
+            ).out
         if server.health(host, socket).get("upgrade_due", True):
             raise NotProven(
                 "mariadb-upgrade has run", output[-500:], "run `mariadb-upgrade --force` on this node"
             )
     return before["upgrade_due"]
+
+
+@contextlib.contextmanager
+def _writable(host: Host, datadir: str, socket: str) -> Iterator[None]:
+    """Let root's new sessions write on a standby. ``read_only`` stays, and after an interruption the monitor closes it."""
+    if not site_role.is_standby(datadir):
+        yield
+        return
+    with site_role.changing():
+        db_client.execute(host.run_all, "SET GLOBAL TRANSACTION READ WRITE;\n", socket)
+        try:
+            yield
+        finally:
+            db_client.execute(host.run_all, "SET GLOBAL TRANSACTION READ ONLY;\n", socket)
 
 
 @remote("dbinstance.drain")

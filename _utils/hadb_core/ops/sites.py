@@ -13,16 +13,16 @@ from hadb_core.backup.routes.route import Route
 from hadb_core.backup.servers import trial
 from hadb_core.backup.store import manifest, settings, share
 from hadb_core.backup.store.progress import Tell, teller
-from hadb_core.database import db_sites, db_tls
-from hadb_core.effects import db_client, journal, turn
+from hadb_core.database import db_config, db_pending, db_sites, db_tls
+from hadb_core.database.db_roles import NO_TERM, Role, Term
+from hadb_core.effects import db_client, journal, site_role, turn
 from hadb_core.errors import Refused
 from hadb_core.host import Host, remote
 from hadb_core.ops import server as server_ops
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import other_site
 from hadb_core.plan import Plan, Step
-from hadb_core.sites import keeper, link, moving_in, promotion, record, seeding
-from hadb_core.sites.roles import NO_TERM, Role, Term
+from hadb_core.sites import keeper, link, moving_in, promotion, seeding
 from hadb_core.sites.servers import Servers
 from hadb_core.sites.state import State
 
@@ -52,6 +52,7 @@ def write_link(host: Host) -> None:
 def _link_text(host: Host) -> str:
     document = host.document()
     other, database = document["other_site"], document["database"]
+    usual = "ON" if database["flavour"] == "mysql" else "OFF"
     wanted = link.Link(
         address=other["address"],
         port=other.get("port", database["port"]),
@@ -63,6 +64,7 @@ def _link_text(host: Host) -> str:
         datadir=database["datadir"],
         is_plain=other.get("without_hadb", False),
         is_moving_in="seed" in other,
+        runs_events=db_pending.plain(db_config.wanted(document).get("event_scheduler", usual)) == "on",
     )
     return json.dumps(wanted._asdict()) + "\n"
 
@@ -71,7 +73,7 @@ def plan_first_role(host: Host) -> Plan:
     """Return the role to be stored, on a volume that has none. Raises Refused where that would stop a database."""
     document = host.document()
     database, begins_as = document["database"], document["other_site"]["begins_as"]
-    if record.read(database["datadir"]):
+    if site_role.read(database["datadir"]):
         return Plan()
     is_running = db_client.ping(host.run_all, database["socket"])
     if begins_as == "standby" and is_running and (tables := trial.tables(host.run_all, database["socket"])):
@@ -87,18 +89,13 @@ def store_first_role(host: Host) -> None:
     document = host.document()
     is_source = document["other_site"]["begins_as"] == "source"
     term = Term(1, other_site.server_id(document)) if is_source else NO_TERM
-    record.write(document["database"]["datadir"], Role(term, is_source, is_announced_here=is_source))
-
-
-def is_standby(host: Host) -> bool:
-    """Return whether the database on this node gets all its changes from another site."""
-    role = record.read(host.document()["database"]["datadir"])
-    return role is not None and not role.is_writer
+    site_role.write(document["database"]["datadir"], Role(term, is_source, is_announced_here=is_source))
 
 
 def plan_seed(host: Host) -> Plan:
     """Return whether the server on this node is a standby that has never had the source's data."""
-    is_due = is_standby(host) and db_client.ping(host.run_all, host.document()["database"]["socket"])
+    database = host.document()["database"]
+    is_due = site_role.is_standby(database["datadir"]) and db_client.ping(host.run_all, database["socket"])
     if not is_due or _servers(host).own().term.number:
         return Plan()
     return Plan((Step("seed", "data", "none", "the source's"),))
@@ -110,7 +107,7 @@ def plan_seed(host: Host) -> Plan:
 def seed(host: Host, replace: bool = False, test: bool = False, progress: bool = False) -> Seeded:
     """Put the source's newest backup in the place of the standby's data, and follow from there."""
     document, servers = host.document(), _servers(host)
-    database, role = document["database"], record.read(servers.link.datadir)
+    database, role = document["database"], site_role.read(servers.link.datadir)
     if not role or role.is_writer:
         raise Refused("this site is not the standby", "run this at the site that is")
     source = servers.other()
@@ -127,6 +124,10 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
     )
     restorable = preparation.begin(host.run_all, document["backup"]["directory"], database["datadir"], test)
     job = whole.Restore(host.run_all, restorable, server, database["config_file"], teller(host, progress))
+    if "offsite" in document["backup"] and not test:
+        warnings += seeding.fetch(
+            document["other_site"]["cluster_name"], Path(directory), teller(host, progress)
+        )
     with contextlib.ExitStack() as staged:
         for backup in seeding.candidates(share.catalog(directory), source.server_id):
             route = Route.of_backup(backup)
@@ -147,7 +148,7 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
                 seeding.save_unreplicated(restorable.volume, database["flavour"], lacking)
             )
         # The backup may have rows of earlier terms in which this site wrote.
-        record.write(database["datadir"], Role(source.term, is_writer=False))
+        site_role.write(database["datadir"], Role(source.term, is_writer=False))
         done["old"] = job.finish_seed(database["user"]["name"], source.commits)["old"]
     if db_client.ping(host.run_all, socket):
         keeper.keep(servers, print)
@@ -162,9 +163,9 @@ def _seed_plain(host: Host, servers: Servers, source: State, replace: bool, test
     warnings = preparation.require_consent(trial.tables(host.run_all, here.socket), replace, test)
     if not test:
         turn.take(Path(settings.LOCK), within=0)
-        with record.changing():
+        with site_role.changing():
             moving_in.load(host.run_all, servers, seed, source, document["database"]["config_file"], tell)
-            record.write(here.datadir, Role(source.term, is_writer=False))
+            site_role.write(here.datadir, Role(source.term, is_writer=False))
         keeper.keep(servers, tell)
     return {"name": str(seed), "warnings": warnings}
 

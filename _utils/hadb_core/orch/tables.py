@@ -26,6 +26,7 @@ def status(found: Mapping[str, Any]) -> str:
     return _parts(
         found["cluster"],
         columns(("NODE", "ROLE", "VIPS", "FENCE DEVICES", "STATE"), map(row, nodes)),
+        f"This site is {found['site']}" if "site" in found else "",
         _listed("On no node", (f"{name}: {at}" for name, at in placed.items() if at not in nodes)),
         _listed("Waiting for", found["waits_for"]),
         _listed("Failed actions", found["failures"]),
@@ -34,6 +35,11 @@ def status(found: Mapping[str, Any]) -> str:
         _listed("Drill", found["drill"]),
         f"Newest off-site copy: {found['offsite']}" if "offsite" in found else "",
     )
+
+
+def site(said: object) -> str:
+    """Return a site's role and the lag, from the active node's attribute."""
+    return said if isinstance(said, str) and said else "in an unknown role"
 
 
 def offsite(copied: object, now: float) -> str:

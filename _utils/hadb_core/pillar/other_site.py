@@ -22,7 +22,7 @@ def defaults(database: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str,
     theirs = other.get("nodes") if isinstance(other.get("nodes"), list) else []
     # Accounts are replicated, so both sites have the same: each node of either may be the one that follows.
     account = {
-        "password": other.get("password"),
+        **{key: other[key] for key in ("password", "old_password") if key in other},
         "hosts": sorted({*own, *map(str, theirs)}),
         "tls": True,
         "grants": db_sites.grants(flavour),

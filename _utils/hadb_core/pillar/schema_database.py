@@ -279,6 +279,7 @@ OTHER_SITE = record(
             "Only for a source without hadb: its dump or its prepared mariadb-backup, on both nodes.",
             "/backup/old.sql",
         ),
+        "old_password": secret("The previous one; both work until this line is removed.", 32),
         "backups": path(
             "Where the other site's backups are on this site's nodes; default: the backup directory.",
             "/backup-north",

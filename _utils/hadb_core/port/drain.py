@@ -26,11 +26,12 @@ _QUIET = 0.5  # s
 _BETWEEN_READS = 0.11  # s
 _UNTIL_NEXT_READ = 0.25  # s at most, while some session is still active
 _POLL = 0.01  # s between two looks at the sockets; the kernel signals no dropped packet
-# Never a statement's text: it may hold a password. InnoDB's times are in the system's zone.
+# Never a statement's text: it may hold a password. InnoDB's times are in the system's zone. What a standby
+# applies it takes up again after the move.
 _BUSY = """SET time_zone = 'SYSTEM';
 SELECT ID, USER, HOST, COALESCE(trx_started, ''), COALESCE(TIMESTAMPDIFF(SECOND, trx_started, NOW()), TIME, 0)
  FROM information_schema.PROCESSLIST LEFT JOIN information_schema.INNODB_TRX ON trx_mysql_thread_id = ID
- WHERE COMMAND <> 'Sleep' AND COMMAND NOT LIKE 'Binlog Dump%' OR trx_started IS NOT NULL"""
+ WHERE (COMMAND <> 'Sleep' AND COMMAND NOT LIKE 'Binlog Dump%' OR trx_started IS NOT NULL) AND USER <> 'system user'"""
 _SURELY_OPEN = 2  # s; a younger transaction that was not watched may well end before the server does
 _NAMED = 5  # sessions in a message
 _MANY = 100  # sessions; to close more would lengthen the pause

@@ -18,6 +18,12 @@ def lag(sight: Sight) -> int | None:
     return channel.lag if channel else None
 
 
+def summary(sight: Sight) -> str:
+    """Return this site's role, and the lag."""
+    behind = "does not follow" if (seconds := lag(sight)) is None else f"is {seconds} s behind"
+    return f"the source; its standby {behind}" if sight.role.is_writer else f"the standby, and {behind}"
+
+
 def findings(sight: Sight, address: str, is_moving_in: bool = False) -> Iterator[Finding]:
     """Yield what is wrong now. Most of it is also seen for some seconds in each failover."""
     role, other, channel = sight.role, sight.other, _of_standby(sight)

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
+from hadb_core.database import db_roles
+from hadb_core.database.db_roles import Role, Seen
+from hadb_core.effects import site_role
 from hadb_core.errors import CommandFailed
-from hadb_core.sites import record, roles, state
-from hadb_core.sites.roles import Role, Seen
+from hadb_core.sites import state
+from hadb_core.sites.link import Link
 from hadb_core.sites.servers import Servers
 from hadb_core.sites.state import State
 
@@ -23,7 +26,7 @@ class Sight(NamedTuple):
     @property
     def seen(self) -> Seen:
         """The same as the rules of roles take it."""
-        return Seen(self.own.term, self.other.term if self.other else None, bool(self.own.asker))
+        return Seen(self.own.term, self.other.term if self.other else None, self.own.asker)
 
     @property
     def unreplicated(self) -> list[str]:
@@ -50,13 +53,13 @@ def look(servers: Servers, role: Role) -> Sight:
 
 def keep(servers: Servers, note: Callable[[str], object]) -> Sight | None:
     """Take all steps that are due, and return what was seen before them; None for a site without a role."""
-    with record.changing():
-        if not (role := record.read(servers.link.datadir)):
+    with site_role.changing():
+        if not (role := site_role.read(servers.link.datadir)):
             return None
         sight = look(servers, role)
-        if due := roles.due(role, sight.seen, sight.own.server_id, sight.own.asker):
+        if due := db_roles.due(role, sight.seen, sight.own.server_id):
             change, role = due
-            record.write(servers.link.datadir, role)
+            site_role.write(servers.link.datadir, role)
             note(f"this site {'writes' if role.is_writer else 'is the standby'} from now on: {change.value}")
             sight = sight._replace(role=role)
         conform(servers, sight)
@@ -65,19 +68,33 @@ def keep(servers: Servers, note: Callable[[str], object]) -> Sight | None:
 
 def conform(servers: Servers, sight: Sight) -> None:
     """Give the server the stored role. The order is what keeps two sites from writing."""
-    role, own, other = sight.role, sight.own, sight.other
+    role, own = sight.role, sight.own
     if role.is_writer and own.channel:
         servers.stop_following()
-    owes_row = roles.owes_row(role, own.term)
+    if own.runs_events and not role.is_writer:
+        servers.run_events(False)
+    owes_row = db_roles.owes_row(role, own.term)
+    is_to_be_closed = own.is_closed or not role.is_writer
     # Also where it seems to be closed: that may have been cut off, and the row has to be the last commit.
-    if (owes_row and own.is_closed) or (not role.is_writer and (owes_row or not own.is_closed)):
+    if is_to_be_closed and (owes_row or not own.is_closed):
         servers.close()
     if owes_row:
         servers.announce(role.term, own)
     if role.is_writer and own.is_closed:
         servers.open()
-    # A site that has not been seeded has no term.
-    is_other_writing = own.term.number and other and other.term >= role.term and not other.is_closed
-    # Only a server that has been closed before it was asked has named all its commits.
-    if not (role.is_writer or own.channel or sight.unreplicated) and is_other_writing and sight.own.is_closed:
+        if servers.link.runs_events:
+            servers.run_events(True)
+    if _is_to_follow(sight, servers.link):
         servers.follow()
+
+
+def _is_to_follow(sight: Sight, link: Link) -> bool:
+    """Return whether the replication is to be set up. One that has stopped, by an error or by hand, is left alone."""
+    role, own, other = sight.role, sight.own, sight.other
+    # Only a server that was closed before it was asked has named all its commits. One that is not seeded has no term.
+    if role.is_writer or not (own.is_closed and own.term.number) or sight.unreplicated:
+        return False
+    if not other or other.term < role.term or other.is_closed:
+        return False
+    # The pillar may have changed, and the other site has just answered by the new one.
+    return not own.channel or own.channel.is_refused or own.channel.address != (link.address, link.port)

@@ -15,6 +15,8 @@ class Link(NamedTuple):
 
     is_plain, is_moving_in
         The other site is a server without hadb; and it is this site's source, not its replica.
+    runs_events
+        Whether the server is to run scheduled events while this site writes.
     """
 
     address: str
@@ -27,6 +29,7 @@ class Link(NamedTuple):
     datadir: str
     is_plain: bool = False
     is_moving_in: bool = False
+    runs_events: bool = False
 
 
 def read() -> Link | None:

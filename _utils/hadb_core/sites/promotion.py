@@ -6,10 +6,13 @@ from collections.abc import Callable
 from typing import TypedDict
 
 from hadb_core.backup.store import share
+from hadb_core.database import db_roles
+from hadb_core.database.db_roles import Role
+from hadb_core.effects import site_role
 from hadb_core.errors import HadbError, Refused
-from hadb_core.sites import keeper, leftovers, moving_in, record, roles, state
+from hadb_core.findings import first_few
+from hadb_core.sites import keeper, leftovers, moving_in, state
 from hadb_core.sites.keeper import Sight
-from hadb_core.sites.roles import Role
 from hadb_core.sites.servers import Servers
 from hadb_core.waiting import polls
 
@@ -36,7 +39,7 @@ def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell)
     archive
         The directory in which the other site's backups and binlogs may be.
     """
-    if not (role := record.read(servers.link.datadir)):
+    if not (role := site_role.read(servers.link.datadir)):
         raise Refused("this site has no role yet", "`salt-run state.orchestrate hadb.orch`")
     sight = keeper.look(servers, role)
     other = sight.other
@@ -55,6 +58,7 @@ def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell)
         return {"is_changed": True, "is_forced": is_forced, "commits": sight.own.commits, "warnings": []}
     warnings: list[str] = []
     commits = _alone(servers, archive, warnings, tell) if is_forced else _agreed(servers, sight, tell)
+    warnings += _of_events(servers)
     return {"is_changed": True, "is_forced": is_forced, "commits": commits, "warnings": warnings}
 
 
@@ -73,7 +77,15 @@ def _move_in(servers: Servers, sight: Sight, test: bool, tell: Tell) -> Promoted
     if servers.other().commits != sight.other.commits:
         raise Refused("the source has had commits although it is read-only", "stop its administrators too")
     commits = sight.own.commits if test else _alone(servers, "", [], tell)
-    return {"is_changed": True, "is_forced": False, "commits": commits, "warnings": []}
+    return {"is_changed": True, "is_forced": False, "commits": commits, "warnings": _of_events(servers)}
+
+
+def _of_events(servers: Servers) -> list[str]:
+    """The server disables each event that it replicates, and does not keep whether that was enabled."""
+    disabled = first_few(servers.disabled_events())
+    return (
+        [f"replicated events are disabled: {disabled}; ALTER EVENT ... ENABLE starts one"] if disabled else []
+    )
 
 
 def _needs_force(sight: Sight, address: str) -> Refused:
@@ -128,7 +140,7 @@ def _is_close(servers: Servers) -> bool:
 
 
 def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> str:
-    with record.changing():
+    with site_role.changing():
         if servers.own().channel:
             tell("Applying what has arrived")
             servers.stop_receiving()
@@ -136,12 +148,12 @@ def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> s
                 raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
             warnings += _complete_from(archive, servers, tell) if archive else []
             servers.stop_following()
-        stored = record.read(servers.link.datadir)
+        stored = site_role.read(servers.link.datadir)
         assert stored
         sight = keeper.look(servers, stored)
-        term = roles.following(stored, sight.seen, sight.own.server_id)
+        term = db_roles.following(stored, sight.seen, sight.own.server_id)
         role = Role(term, is_writer=True, is_announced_here=True)
-        record.write(servers.link.datadir, role)
+        site_role.write(servers.link.datadir, role)
         keeper.conform(servers, sight._replace(role=role))
         return sight.own.commits
 

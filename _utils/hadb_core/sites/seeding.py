@@ -7,11 +7,12 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from hadb_core.backup.store import instance, share
+from hadb_core.backup.remote import fetching, restic
+from hadb_core.backup.store import instance, progress, share
 from hadb_core.backup.store.timelines import Backup
 from hadb_core.database import db_binlog, db_sites
-from hadb_core.effects import db_client
-from hadb_core.errors import CommandFailed, Refused
+from hadb_core.effects import db_client, turn
+from hadb_core.errors import CommandFailed, HadbError, Refused
 from hadb_core.process import start
 
 
@@ -26,9 +27,21 @@ def candidates(catalog: share.Catalog, source_id: int) -> list[Backup]:
         raise Refused(
             f"{catalog.directory} has no backup that the source has made since it has hadb:other_site",
             "`salt-run hadb.backup` at the source. Mount its backup directory here or copy that backup, "
-            "and name the place in hadb:other_site:backups",
+            "and name the place in hadb:other_site:backups; or give both sites one hadb:backup:offsite",
         )
     return sorted(found, key=lambda one: one.copied, reverse=True)
+
+
+def fetch(cluster: str, directory: Path, tell: progress.Tell) -> list[str]:
+    """Bring a cluster's newest backup from this site's restic repository, if it has any. Returns warnings."""
+    try:
+        with restic.opened(cluster) as repository:
+            for newest in repository.snapshots()[-1:]:
+                turn.take(Path(fetching.LOCK), within=0)
+                fetching.Fetch(repository, newest, directory).newest_backup(tell)
+    except HadbError as error:
+        return [f"no backup of {cluster} was fetched: {error}"]
+    return []
 
 
 def save_unreplicated(volume: instance.Volume, flavour: str, ranges: Iterable[str]) -> Path:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 
 from hadb_core.database import db_processes, db_server, db_sql
+from hadb_core.database.db_roles import Term
 from hadb_core.database.db_sites import DATABASE
 from hadb_core.effects import db_client
 from hadb_core.effects.db_contents import UNLOGGED
@@ -13,7 +14,6 @@ from hadb_core.errors import CommandFailed, HadbError
 from hadb_core.process import RunAll, run
 from hadb_core.sites import state
 from hadb_core.sites.link import Link
-from hadb_core.sites.roles import Term
 from hadb_core.sites.state import State
 from hadb_core.waiting import polls
 
@@ -27,6 +27,9 @@ CREATE TABLE IF NOT EXISTS {DATABASE}.requests
   (id SERIAL, term BIGINT NOT NULL, asker BIGINT NOT NULL, at BIGINT NOT NULL, PRIMARY KEY (id)) ENGINE = InnoDB;
 CREATE TABLE IF NOT EXISTS {DATABASE}.terms
   (number BIGINT, writer BIGINT, at TIMESTAMP DEFAULT CURRENT_TIMESTAMP, PRIMARY KEY (number, writer)) ENGINE = InnoDB;
+"""
+_DISABLED_EVENTS = """SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS
+WHERE STATUS LIKE '%SIDE_DISABLED';
 """
 _FOLLOW = {
     # After a time as the writer, the position as a replica is that of long ago.
@@ -99,6 +102,14 @@ class Servers:
         """Let clients write. Those that have come meanwhile have read-only sessions, which are ended."""
         self._execute("SET GLOBAL read_only = OFF;\nSET GLOBAL TRANSACTION READ WRITE;\n")
         self._end_clients()
+
+    def run_events(self, are_wanted: bool) -> None:
+        """Start or stop the scheduler. On a standby an event would repeat what the source's has done."""
+        self._execute(f"{_WRITING}SET GLOBAL event_scheduler = {'ON' if are_wanted else 'OFF'};\n")
+
+    def disabled_events(self) -> list[str]:
+        """Return the events that the server has disabled because they came by replication."""
+        return run(self.run_all, self._local(), stdin=_DISABLED_EVENTS, timeout=_OWN).out.splitlines()
 
     def announce(self, term: Term, own: State) -> None:
         """Commit a term's row, and no more than that where it is the last commit before a hand-over."""

@@ -6,11 +6,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from hadb_core.database.db_roles import Term
 from hadb_core.database.db_sites import DATABASE
-from hadb_core.sites.roles import Term
 
 REQUEST_LIFE = 20
 """Seconds for which a request to hand over holds. Nothing may happen long after a command has given up."""
+
+NEWS = f"SELECT (SELECT MAX(id) FROM {DATABASE}.requests), (SELECT MAX(number) FROM {DATABASE}.terms)"
+"""A question whose answer changes with each request and each term."""
 
 _OF_FLAVOUR = {
     "mariadb": "@@gtid_binlog_state AS commits, @@log_slave_updates AS passes_on, @@GLOBAL.tx_read_only AS closed",
@@ -30,6 +33,8 @@ class Channel(NamedTuple):
         Seconds; None unless both threads run.
     needs
         The other site's binlog that it has applied up to.
+    address, is_refused
+        Where it connects to, with the port; whether its password is refused there.
     """
 
     is_receiving: bool
@@ -39,6 +44,8 @@ class Channel(NamedTuple):
     lag: int | None
     error: str
     needs: str
+    address: tuple[str, int]
+    is_refused: bool
 
 
 class State(NamedTuple):
@@ -62,6 +69,7 @@ class State(NamedTuple):
     channel: Channel | None
     asker: int
     is_read_only: bool
+    runs_events: bool
 
     @property
     def position(self) -> str:
@@ -73,7 +81,8 @@ class State(NamedTuple):
 
 def question(flavour: str, has_terms: bool = True) -> str:
     """Return the statements for :func:`parse`. The last ones fail on a server that has had no term."""
-    of_any = f"""SELECT @@server_id AS server_id, @@read_only AS read_only, {_OF_FLAVOUR[flavour]};
+    of_any = f"""SELECT @@server_id AS server_id, @@read_only AS read_only, @@event_scheduler AS events,
+  {_OF_FLAVOUR[flavour]};
 SHOW REPLICA STATUS;
 """
     if not has_terms:
@@ -100,6 +109,7 @@ def parse(answer: str) -> State:
         channel=_channel(said) if "Slave_IO_Running" in said else None,
         asker=int(said.get("asker", 0)),
         is_read_only=said["read_only"] not in ("0", "OFF"),
+        runs_events=said["events"] == "ON",
     )
 
 
@@ -114,6 +124,8 @@ def _channel(said: Mapping[str, str]) -> Channel:
         lag=int(lag) if lag.isdecimal() and said["Slave_IO_Running"] == "Yes" else None,
         error=_VALUES.sub("?", said["Last_SQL_Error"] or said["Last_IO_Error"]),
         needs=applied[0],
+        address=(said["Master_Host"], int(said["Master_Port"])),
+        is_refused=said["Last_IO_Errno"] == "1045",
     )
 
 

@@ -29,6 +29,7 @@ def output(line: str, gauges: Mapping[str, float | None], volume_used: float | N
         _datum("backup_age", since("backup"), "s"),
         _datum("archive_age", since("archive"), "s"),
         _datum("replay_age", since("replay"), "s"),
+        _datum("standby_lag", gauges.get("standby_lag_seconds"), "s"),
     )
     # Nagios ends the text at the first bar, and some remedies have a pipe.
     return f"{line.replace('|', '¦')} | {' '.join(data)}"

@@ -417,7 +417,7 @@ HARMS = (
     *map(of_server, ("commits-stalled", "writes-blocked", "connections-full", "overloaded", "read-only")),
     *map(of_server, ("server-refuses", "upgrade-due", "off-volume", "rows-blocked", "disk-slow")),
     *map(of_server, ("two-writers", "no-writer", "role-unkept", "site-silent")),
-    *map(of_server, ("standby-diverged", "standby-stopped", "standby-behind")),
+    *map(of_server, ("standby-diverged", "standby-stopped", "standby-behind", "standby-needs")),
     Harm("volume-full", "is full, so writes have stopped", fill_volume),
     of_scheduler("standby", "in standby", setting("configuration/nodes/*[@uname='db2']", "standby", "on")),
     of_scheduler("maintenance", "in maintenance", setting("configuration/nodes/*[@uname='db2']", "maintenance", "on")),

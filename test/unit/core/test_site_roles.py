@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from hadb_core.sites import roles
-from hadb_core.sites.roles import Role, Seen, Term
+from hadb_core.database import db_roles
+from hadb_core.database.db_roles import Role, Seen, Term
 
 
 @dataclass
@@ -24,13 +24,13 @@ class Site:
         return max(one for one in self.log if isinstance(one, Term))
 
     def decide(self, other):
-        seen = Seen(self.term, other and other.term, self.is_asked)
-        if due := roles.due(self.role, seen, self.id, 16 - self.id):
+        seen = Seen(self.term, other and other.term, self.is_asked * (16 - self.id))
+        if due := db_roles.due(self.role, seen, self.id):
             self.role, self.is_asked = due[1], False
 
     def conform(self):
         self.is_open &= self.role.is_writer
-        if roles.owes_row(self.role, self.term):
+        if db_roles.owes_row(self.role, self.term):
             self.log.append(self.role.term)
         self.is_open = self.role.is_writer
 
@@ -64,10 +64,10 @@ def test_without_force_never_two_sites_write_and_the_writer_has_every_commit(ste
 
 def test_a_standby_does_not_take_over_by_a_row_that_a_later_promotion_has_overtaken():
     standby, handed = Role(Term(1, 7), False), Term(2, 9)
-    assert roles.due(standby, Seen(handed, None), 9, 7) is None
-    assert roles.due(standby, Seen(handed, Term(3, 7)), 9, 7)[1] == Role(Term(3, 7), False)
-    assert roles.due(standby, Seen(handed, handed), 9, 7)[1].is_writer
+    assert db_roles.due(standby, Seen(handed, None), 9) is None
+    assert db_roles.due(standby, Seen(handed, Term(3, 7)), 9)[1] == Role(Term(3, 7), False)
+    assert db_roles.due(standby, Seen(handed, handed), 9)[1].is_writer
 
 
 def test_of_two_writers_with_one_number_neither_gives_way():
-    assert roles.due(Role(Term(1, 7), True, True), Seen(Term(1, 7), Term(1, 9)), 7, 0) is None
+    assert db_roles.due(Role(Term(1, 7), True, True), Seen(Term(1, 7), Term(1, 9)), 7) is None

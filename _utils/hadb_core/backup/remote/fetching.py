@@ -89,6 +89,14 @@ class Fetch:
             )
         return sorted(fetched)
 
+    def newest_backup(self, tell: progress.Tell) -> None:
+        """Bring only that, without binlogs."""
+        for name in self._backups[:1]:
+            if not (self._directory / name).exists():
+                self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+                tell(f"Fetching backup {name} of snapshot {self._snapshot.id} to {self._directory}")
+                self._bring_backup(name)
+
     def _bring_records(self) -> None:
         records = [path for path in self._sizes if path.match(f"{contents.RECORDS}*/timeline-*.json")]
         with files.scratch(self._draft):

@@ -19,7 +19,7 @@ from hadb_core.effects import db_client, reserve_file
 from hadb_core.process import RunAll
 
 # Percent of the volume in use. The status warns from 85 on.
-_CROWDED = 80
+CROWDED = 80
 _TIMEOUT = 30  # s
 _INDEX = "SELECT JSON_OBJECT('path', @@log_bin_index);\n"
 _REPLICAS = (
@@ -41,7 +41,7 @@ def purge(run_all: RunAll, volume: instance.Volume, site: Settings) -> list[str]
     It stops at the first one that the archive still needs.
     """
     _, used, free = shutil.disk_usage(volume.datadir)
-    lacking, own = used - (used + free) * _CROWDED // 100, instance.logs_of(volume)
+    lacking, own = used - (used + free) * CROWDED // 100, instance.logs_of(volume)
     if len(own) < 2 or (lacking <= 0 and not _is_old(own[0], site)):
         return []
     directory = Path(site.directory)

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from hadb_core import files, untrusted
+from hadb_core.database.db_roles import Role, Term
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
-from hadb_core.sites.roles import Role, Term
 
 # ocf:hadb:server knows this name too.
 _NAME = ".hadb-role"
@@ -42,10 +42,18 @@ def read(datadir: str | Path) -> Role | None:
         ) from None
 
 
-def refuse_standby(datadir: str | Path) -> None:
-    """Raise Refused on a standby, whose data only its source changes."""
-    if (role := read(datadir)) and not role.is_writer:
-        raise Refused("this site is the standby", "run this at the source, or `salt-run hadb.promote` first")
+def is_standby(datadir: str | Path) -> bool:
+    """Return whether the database gets all its changes from another site."""
+    role = read(datadir)
+    return role is not None and not role.is_writer
+
+
+def refuse_standby(
+    datadir: str | Path, remedy: str = "run this at the source, or `salt-run hadb.promote` first"
+) -> None:
+    """Raise Refused on a standby."""
+    if is_standby(datadir):
+        raise Refused("this site is the standby", remedy)
 
 
 def write(datadir: str | Path, role: Role) -> None:

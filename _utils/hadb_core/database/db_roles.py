@@ -34,11 +34,15 @@ class Role(NamedTuple):
 
 
 class Seen(NamedTuple):
-    """The newest term in this site's database, and in the other's; None where that does not answer."""
+    """The newest term in this site's database, and in the other's; None where that does not answer.
+
+    asker
+        The site that has just asked this one to hand over; 0 if none has.
+    """
 
     own: Term
     other: Term | None
-    is_asked_to_hand_over: bool = False
+    asker: int = 0
 
 
 class Change(enum.Enum):
@@ -49,14 +53,14 @@ class Change(enum.Enum):
     SUPERSEDED = "the other site writes in a later term"
 
 
-def due(role: Role, seen: Seen, own_id: int, other_id: int) -> tuple[Change, Role] | None:
+def due(role: Role, seen: Seen, own_id: int) -> tuple[Change, Role] | None:
     """Return the role to be stored next, if it changes."""
     newest = max(seen.own, seen.other or NO_TERM)
     if newest.number > role.term.number and newest.writer != own_id:
         return Change.SUPERSEDED, Role(newest, is_writer=False)
-    if role.is_writer and seen.is_asked_to_hand_over:
+    if role.is_writer and seen.asker:
         return Change.HAND_OVER, Role(
-            following(role, seen, other_id), is_writer=False, is_announced_here=True
+            following(role, seen, seen.asker), is_writer=False, is_announced_here=True
         )
     # Not without the other's word: it may have been promoted again since, while this site was away.
     if not role.is_writer and seen.own.number > role.term.number and seen.other == seen.own:
