@@ -190,6 +190,9 @@ pairs: venv ## what many pairs cost one master, into test/results; no lab. PAIRS
 replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into test/results; no lab. COMMITS=n
 	$(IMPORTS) $(PY) -m bench.replay $(COMMITS)
 
+promotion: setup ## the pause of a promotion beside a switchover's, and what a standby costs its source; in containers. ROUNDS=n
+	$(IMPORTS) $(PY) -m bench.second_site $(ROUNDS)
+
 exchange: venv host ## how long a restore of one database keeps its clients out, beside 1.3.0, into test/results; no lab. MEGABYTES=n
 	$(IMPORTS) $(PY) -m bench.some_databases $(MEGABYTES)
 

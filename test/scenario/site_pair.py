@@ -89,9 +89,9 @@ class Sites:
     def runner(self, name, verb, *words):
         return self.lab.runner(verb, f"cluster={name}", *words)
 
-    def sql(self, name, statements):
+    def sql(self, name, statements, timeout=PATIENCE):
         lab = self.labs[name]
-        return lab.ask(home_of(lab), f"mysql -Ne {shlex.quote(statements)}").stdout
+        return lab.ask(home_of(lab), f"mysql -Ne {shlex.quote(statements)}", timeout=timeout).stdout
 
     def pass_backup(self):
         """Make a backup at the source, and give it to both nodes of the standby, as a share would."""

@@ -8,13 +8,15 @@ import sys
 from pathlib import Path
 
 import pytest
-from database_chroot import Node, database
+from scenario.wait import until
+from two_sites import PASSWORD as OF_LINK
+from two_sites import PATIENCE, Side, identity, moving_in, writing
 
 from documents import ROOT
+from hadb_core.database import db_sites
 
 NOVA = Path(sys.prefix).with_name("venv-nova") / "bin"
 PAGE = (ROOT / "docs/howto/move-in.md").read_text(encoding="utf-8")
-OLD, NEW = "127.0.7.51", "127.0.7.50"
 PASSWORD = "tool-test-nova"
 
 # Nova is installed by `make faults`.
@@ -22,32 +24,28 @@ pytestmark = pytest.mark.faults
 
 
 @pytest.fixture
-def server(tmp_path):
-    made = []
-
-    def start(suite, address, **settings):
-        node = Node(
-            suite, tmp_path / suite, {"hadb": {"database": {"accounts": {"nova": {"password": PASSWORD}}}}}
-        )
-        made.append(node)
-        node.made(database("mariadb", 3306, **settings) | {"bind_address": address})
-        node.start()
-        done = node.state("dbinstance.content_present", name="/dbmnt/mysql", mount_point="/dbmnt", flavour="mariadb",
-                          presets=["openstack_nova"], databases={}, accounts={"nova": {}})  # fmt: skip
-        assert done["result"], done["comment"]
-        return node
-
-    yield start
-    for node in made:
-        node.stop()
+def old_and_new(sites, tmp_path):
+    pem, collations = identity(tmp_path), {"loose-character-set-collations": "utf8mb3=utf8mb3_general_ci"}
+    both = (
+        Side(sites("bookworm"), 1, pem),
+        Side(sites("trixie"), 9, pem, **db_sites.OF_MOVING_IN, **collations),
+    )
+    for side in both:
+        side.site.query(f"ALTER USER nova IDENTIFIED BY '{PASSWORD}'", "DROP USER hadb_site")
+        side.table, side.password = "nova.instances (uuid, display_name) VALUES (UUID(), {})", PASSWORD
+    both[0].site.query(*(f"CREATE DATABASE {name}" for name in ("nova_api", "nova", "nova_cell0")))
+    yield both
+    both[1].stop_keeping()
 
 
-def test_nova_moves_in_and_never_asks_the_old_server_again(server, tmp_path):
-    look, dump, load, cells = re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL)
-    (connection,) = re.findall(r"```ini\n(.*?)```", PAGE, re.DOTALL)
+def test_nova_moves_in_under_load_and_never_asks_the_old_server_again(old_and_new, tmp_path):
+    look, dump, cells = re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL)
+    (account,), (connection,) = (
+        re.findall(rf"```{kind}\n(.*?)```", PAGE, re.DOTALL) for kind in ("sql", "ini")
+    )
     connection = connection.replace("change-me-nova", PASSWORD)
-    old = server("bookworm", OLD)
-    new = server("trixie", NEW, **{"loose-character-set-collations": "utf8mb3=utf8mb3_general_ci"})
+    old, new = old_and_new
+    at_old, at_new = (f"127.0.0.1:{side.site.port}" for side in old_and_new)
 
     def controller(address, script):
         (tmp_path / "nova.conf").write_text(
@@ -59,17 +57,24 @@ def test_nova_moves_in_and_never_asks_the_old_server_again(server, tmp_path):
         return done.stdout
 
     cell = controller(
-        OLD,
+        at_old,
         "nova-manage api_db sync; nova-manage cell_v2 map_cell0; nova-manage db sync; "
         "nova-manage cell_v2 create_cell --verbose",
     ).split()[-1]
-    old.sql("INSERT INTO nova.instances (uuid, display_name) VALUES (UUID(), 'one')")
-    assert "utf8mb3_general_ci" in old.run(["sh", "-ec", look]).stdout
-    counted = old.run(["sh", "-ec", f"cd /tmp; {dump}"]).stdout
-    (old.work / "tmp/nova.sql").rename(new.work / "tmp/nova.sql")
-    assert new.run(["sh", "-ec", f"cd /tmp; {load}"]).stdout == counted
-    assert counted.split()[1::2] == ["1", "2"]
-    old.stop()
-    controller(NEW, f"CELL={cell}\n" + cells.replace("10.20.0.50", NEW))
-    listed = controller(NEW, "nova-manage cell_v2 list_cells")
-    assert (listed.count(f"@{NEW}/nova"), OLD in listed) == (2, False)
+    old.site.sql(account.replace("10.20.0.%", "127.0.0.1").replace("'change-me-site'", repr(OF_LINK)))
+    assert "utf8mb3_general_ci" in old.site.run(["sh", "-ec", look]).stdout
+    moving_in(old, new)
+    with writing(old, new) as taken:
+        until(lambda: len(taken) > 5, PATIENCE, "no writes", 0.1)
+        old.site.run(["sh", "-ec", f"cd /tmp; {dump}"])
+        (old.site.work / "tmp/old.sql").rename(new.site.outside("/run/seed"))
+        new.site.call("dbsite.seed", replace=True)
+        new.wait_for()
+    old.site.query("SET GLOBAL read_only = ON")
+    new.promote()
+    arrived = {int(name) for (name,) in new.site.query("SELECT display_name FROM nova.instances")}
+    assert arrived == {row for row, _ in taken} and {site for _, site in taken} == {1}
+    old.site.kill()
+    controller(at_new, f"CELL={cell}\n" + cells.replace("10.20.0.50", at_new))
+    listed = controller(at_new, "nova-manage cell_v2 list_cells")
+    assert (listed.count(f"@{at_new}/nova"), at_old in listed) == (2, False)

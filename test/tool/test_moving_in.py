@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import shutil
+import signal
+import subprocess
 
 import pytest
 from chroots import in_faults
-from database_chroot import Failed
+from database_chroot import Failed, small
 from scenario.wait import until
-from two_sites import PASSWORD, PATIENCE, Side, identity, writing
+from two_sites import PATIENCE, Side, identity, moving_in, writing
 
 from hadb_core.database import db_sites
-from hadb_core.sites import moving_in
+from hadb_core.sites.moving_in import DUMP
 
 _BACKUP = "mariadb-backup --no-defaults --target-dir=/run/seed"
 
@@ -33,22 +35,14 @@ def old_and_new(request, sites, tmp_path):
         "CREATE TABLE shop.kinds (f FLOAT, t TIMESTAMP NULL, name VARCHAR(9), j JSON)",
         "INSERT INTO shop.kinds VALUES (0.5, NOW(), 'Größe', '[1]'), (NULL, NULL, NULL, NULL)",
     )
-    new.link_to(old.site.port, is_plain=True, is_moving_in=True)
-    new.site.pillar["hadb"]["other_site"] = {
-        "begins_as": "standby",
-        "password": PASSWORD,
-        "seed": "/run/seed",
-        "without_hadb": True,
-    }
-    new.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, repr)")
-    new.keep()
+    moving_in(old, new)
     yield old, new, kind
     new.stop_keeping()
 
 
 def seed(old, new, kind):
     login = "--socket=/run/mysqld/mysqld.sock --user=root"
-    dump = moving_in.DUMP[old.site.flavour].replace("...", f"shop {login} >/run/seed")
+    dump = DUMP[old.site.flavour].replace("...", f"shop {login} >/run/seed")
     backup = f"{_BACKUP} --backup --datadir=/dbmnt/mysql {login} && {_BACKUP} --prepare"
     old.site.run(["sh", "-c", dump if kind == "dump" else backup])
     shutil.move(old.site.outside("/run/seed"), new.site.outside("/run/seed"))
@@ -92,3 +86,41 @@ def test_no_row_is_lost_no_account_comes_along_and_a_difference_stops_the_promot
     assert not new.site.query("SELECT 1 FROM mysql.user WHERE user = 'stranger'") and new.wait_for()
     old.site.query("SET GLOBAL read_only = OFF")
     new.wait_for("two-writers")
+
+
+def test_from_galera_the_rows_of_another_node_arrive_too(sites, tmp_path):
+    pem = identity(tmp_path)
+    old, beside = (Side(sites(), 1, pem) for _ in range(2))
+    new = Side(sites(), 9, pem, **db_sites.OF_MOVING_IN)
+    ports = [small("mariadb")["port"] for _ in range(2)]
+
+    def join(side, port, address):
+        galera = {
+            "wsrep_on": "ON",
+            "wsrep_provider": "/usr/lib/galera/libgalera_smm.so",
+            "wsrep_node_address": "127.0.0.1",
+        }
+        listening = {"wsrep_provider_options": f"gmcast.listen_addr=tcp://127.0.0.1:{port};gcache.size=8M"}
+        side.site.restart(**side.settings, **galera, **listening, wsrep_cluster_address=f"gcomm://{address}")
+
+    # From the same state, the second node needs no transfer.
+    join(old, ports[0], "")
+    old.site.query(f"GRANT SELECT ON *.* TO {db_sites.ACCOUNT}")
+    for side in (old, beside):
+        side.site.kill(signal.SIGTERM)
+    shutil.rmtree(beside.site.datadir)
+    subprocess.run(["cp", "-a", old.site.datadir, beside.site.datadir], check=True)
+    join(old, ports[0], "")
+    join(beside, ports[1], f"127.0.0.1:{ports[0]}")
+    moving_in(old, new)
+    try:
+        with writing(old, beside) as taken:
+            until(lambda: len(taken) > 5, PATIENCE, "no writes", 0.1)
+            seed(old, new, "dump")
+            new.wait_for()
+        for side in (old, beside):
+            side.site.query("SET GLOBAL read_only = ON")
+        new.promote()
+    finally:
+        new.stop_keeping()
+    assert {row % 2 for row, _ in taken} == {0, 1} and set(new.site.rows()) == {row for row, _ in taken}

@@ -54,7 +54,9 @@ while True:
 
 
 class Side:
-    """One site. Its ``keeper`` stands for the monitor."""
+    """One site. Its ``keeper`` stands for the monitor; ``table`` gets the rows of :meth:`takes`."""
+
+    table, password = "shop.sold (id) VALUES ({})", ""
 
     def __init__(self, site, number, identity, **settings):
         self.site, self.id, self._keeper = site, number, None
@@ -146,9 +148,9 @@ class Side:
         """Return whether a client with all privileges has the commit of a row acknowledged."""
         try:
             with pymysql.connect(
-                host="127.0.0.1", port=self.site.port, user="nova", autocommit=True
+                host="127.0.0.1", port=self.site.port, user="nova", password=self.password, autocommit=True
             ) as client:
-                client.cursor().execute(f"INSERT INTO shop.sold (id) VALUES ({row})")
+                client.cursor().execute(f"INSERT INTO {self.table.format(row)}")
         except pymysql.Error:
             return False
         return True
@@ -160,6 +162,14 @@ def identity(folder):
     return subprocess.run(
         ["openssl", *words.split()], capture_output=True, text=True, check=True, cwd=folder
     ).stdout
+
+
+def moving_in(old, new):
+    """Make ``new`` a standby without data, of a server without hadb whose seed will be in /run/seed."""
+    new.link_to(old.site.port, is_plain=True, is_moving_in=True)
+    new.site.pillar["hadb"]["other_site"] = {"password": PASSWORD, "seed": "/run/seed", "without_hadb": True}
+    new.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, repr)")
+    new.keep()
 
 
 @contextlib.contextmanager

@@ -39,6 +39,7 @@ BY_OTHER_TESTS = (
     "qdevice.status", "qdevice.authority", "qdevice.request", "qdevice.sign", "qdevice.accept", "qdevice.follow", "corosync.device_ready",
     "sbd.status", "sbd.lun", "sbd.watchdog_modules", "sbd.create", "sbd.arm", "sbd.disarm", "sbd.ping", "sbd.watching", "sbd.agreed",
     "ipmitool.accept_key", "ipmitool.keys_shared", "ipmitool.known_keys", "ipmitool.recognised",
+    "dbsite.linked", "dbsite.role_stored", "dbsite.seeded", "dbsite.seed", "dbsite.promote", "hadb.promote",
     "hadb.mod_beacon",
     *(f"hadrill.{name}" for name in ("begin", "forget", "inject", "inspect", "look", "lost", "notice", "stop", "undo")),
 )  # fmt: skip

@@ -179,6 +179,7 @@ SHARDS = (
     Shard("clusters", _in("clusters")),
     Shard("monitoring", _in("monitoring")),
     Shard("waiting", _in("waiting")),
+    Shard("second-site", _in("second_site")),
     Shard("adopt", _in("adopt")),
     Shard(
         "upgrade", (*_upgrades(_NEWEST), *_in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"))
