@@ -24,7 +24,8 @@ _PLACES = """SELECT @@socket, @@datadir, @@log_output, @@log_error,
     IF(@@slow_query_log, @@slow_query_log_file, ''), IF(@@general_log, @@general_log_file, '')"""
 _REOPEN = "FLUSH LOCAL ERROR LOGS, SLOW LOGS, GENERAL LOGS"
 # A backup may hold the table; the next look tries again.
-_EMPTY = "SET SESSION TRANSACTION READ WRITE; SET SESSION sql_log_bin = 0, lock_wait_timeout = 1; TRUNCATE TABLE mysql.{}"
+_EMPTY = """SET SESSION TRANSACTION READ WRITE;
+SET SESSION sql_log_bin = 0, lock_wait_timeout = 1; TRUNCATE TABLE mysql.{}"""
 _TABLES = ("slow_log", "general_log")
 _ASKED_EVERY = 5  # looks; SET GLOBAL turns a log on or moves it
 # Two logs of two nodes, each with its older file, then take 4 % of the volume.

@@ -97,6 +97,7 @@ class Facts(TypedDict, total=False):
     fenced: fencing_facts.LastFencing | Error
     luns: list[storage_facts.CheckedLun] | Error
     offsite: str | Error
+    site: str | Error
     ports: Trial | Error
     reservations: dict[str, storage_facts.LunReservations] | Error
     sbd: SbdStatus | Error

@@ -68,7 +68,7 @@ def upgrade(host: Host, socket: str = server.SOCKET, test: bool = False) -> bool
 
 @contextlib.contextmanager
 def _writable(host: Host, datadir: str, socket: str) -> Iterator[None]:
-    """Let root's new sessions write on a standby. ``read_only`` stays, and after an interruption the monitor closes it."""
+    """Let root's new sessions write on a standby. ``read_only`` stays; if this is cut off, the monitor closes it."""
     if not site_role.is_standby(datadir):
         yield
         return

@@ -91,6 +91,12 @@ class Servers:
             anew = f"RESET MASTER;\nSET GLOBAL gtid_binlog_state = {db_sql.text(commits)};\n"
         self._execute(_WRITING + UNLOGGED + anew + _TABLES + _row(term))
 
+    def ask_to_hand_over(self, term: Term, own_id: int) -> None:
+        """Leave a request with the other site, which its monitor finds."""
+        row = f"{term.number}, {own_id}, UNIX_TIMESTAMP()"
+        argv = self._remote(f"INSERT INTO {DATABASE}.requests (term, asker, at) VALUES ({row})", _OTHER)
+        run(self.run_all, argv, stdin=self._login(), timeout=_OTHER)
+
     def close(self) -> None:
         """Return when no client can commit any more, but root can. A session that has locked a table is ended first."""
         # It holds only for new sessions.
