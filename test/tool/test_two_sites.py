@@ -7,8 +7,10 @@ import shutil
 
 import pytest
 from chroots import in_faults
+from database_agent import Database
 from database_chroot import Failed
 from scenario.wait import until
+from test_backup_offsite import connect
 from two_sites import OF_PILLAR, PATIENCE, Side, identity, writing
 
 
@@ -169,3 +171,69 @@ def test_a_source_with_another_certificate_is_not_believed(pair, tmp_path):
     (south.site.work / "etc/foreign.pem").write_text(identity(tmp_path))
     south.link_to(north.site.port, ca="/etc/hadb/foreign.pem")
     assert "SSL" in south.wait_for("site-silent")["site-silent"]
+
+
+def test_the_resource_agent_starts_a_standby_closed_and_a_source_open(pair):
+    for side, takes in zip(pair, (True, False), strict=True):
+        side.cut_power()
+        shutil.rmtree(side.site.work / "run/bin")
+        agent = Database(side.site)
+        agent.environment = {"HADB_CODE": "/mnt/_utils", "PYTHONDONTWRITEBYTECODE": "1"}
+        agent.started()
+        assert side.takes(1) == takes
+    assert wait_equal(*pair) == {1}
+
+
+def test_a_standby_follows_by_a_new_password_and_runs_no_event_until_it_is_promoted(pair):
+    north, south = pair
+    north.site.query(
+        "CREATE EVENT shop.later ON SCHEDULE EVERY 1 DAY DO DO 0",
+        "ALTER USER hadb_site IDENTIFIED BY 'another one'",
+    )
+    south.site.query("SET GLOBAL event_scheduler = OFF", "STOP REPLICA", "START REPLICA")
+    for side, other in (pair, reversed(pair)):
+        side.link_to(other.site.port, password="another one", runs_events=True)
+    assert north.takes(1) and wait_equal(north, south) == {1}
+    assert "disabled: shop.later" in south.promote()["warnings"][0]
+    assert [side.site.query("SELECT @@event_scheduler")[0][0] for side in pair] == ["OFF", "ON"]
+
+
+def test_the_source_warns_before_and_after_it_purges_what_the_standby_needs(pair):
+    north, south = pair
+
+    def warned(hours):
+        sight = "keeper.look(both, site_role.read('/dbmnt/mysql'))"
+        found = f"needs.endangered(directly, both.link, {sight}, time.time() + {hours} * 3600, True)"
+        return north.call(f"' '.join(one.found for one in {found})")
+
+    assert north.takes(1) and wait_equal(north, south) and not warned(23)
+    needed = north.site.log()
+    south.cut_power()
+    assert warned(25).startswith(f"the standby needs {needed}, which may be purged at ")
+    north.site.purge()
+    assert warned(0) == f"{needed}, which the standby needs, is purged"
+
+
+@pytest.mark.parametrize("pair", ["trixie"], indirect=True)
+def test_a_standby_upgrades_its_system_tables_and_stays_closed(pair):
+    north, south = pair
+    (south.site.datadir / "mariadb_upgrade_info").write_text("10.11.9-MariaDB")
+    assert south.site.call("dbinstance.upgrade") is True
+    assert not south.takes(1) and north.takes(2) and wait_equal(north, south) == {2}
+    assert south.wait_for()
+
+
+@pytest.mark.parametrize("pair", ["trixie"], indirect=True)
+def test_the_seed_comes_from_the_repository_off_the_site(pair):
+    north, south = pair
+    pillar = south.site.pillar
+    connect(north.site)
+    name = north.site.backup()
+    north.site.call("dbbackup.offsite")
+    shutil.copytree(north.site.work / "run/vault", south.site.work / "run/vault")
+    connect(south.site)
+    pillar["hadb"]["backup"] |= south.site.pillar["hadb"]["backup"]
+    pillar["hadb"]["other_site"]["cluster_name"] = north.site.backups["cluster"]
+    south.site.pillar = pillar
+    assert south.seed()["name"] == name
+    assert north.takes(1) and wait_equal(north, south) == {1}

@@ -27,11 +27,11 @@ OF_PILLAR = {
     "backups": "/run/of-other",
 }
 _CALL = """
-import json, sys
+import json, sys, time
 from hadb_core.errors import HadbError
 from hadb_core.process import directly
 from hadb_core.effects import site_role
-from hadb_core.sites import health, keeper, link, servers, start
+from hadb_core.sites import health, keeper, link, needs, servers, start
 from hadb_core.database.db_roles import Role, Term
 both = servers.Servers(directly, link.read())
 try:
@@ -137,6 +137,9 @@ class Side:
         """Have the source make a backup, and seed this site from a copy of it."""
         name = source.site.backup()
         shutil.copytree(source.site.share / name, self.site.outside(OF_PILLAR["backups"]) / name)
+        return self.seed()
+
+    def seed(self):
         # The stand-in for Pacemaker starts the server by its option file alone.
         self.site.set(**self.settings, **db_sites.CLOSED[self.site.flavour])
         try:
