@@ -2,6 +2,7 @@
 # Safe to run again, at any time: nothing here starts, stops or restarts it.
 {% from "hadb/node.jinja" import on_a_node with context %}
 {% call on_a_node() %}
+{% from "hadb/map.jinja" import hadb with context %}
 include:
   - hadb.database.user
   - hadb.database.service
@@ -10,5 +11,7 @@ include:
   - hadb.database.config
   - hadb.database.backup
   - hadb.database.offsite
+{% if hadb.other_site is defined or salt["file.file_exists"]("/etc/hadb/other-site.json") %}
   - hadb.database.other_site
+{% endif %}
 {% endcall %}

@@ -6,7 +6,7 @@
 {% if hadb.other_site is defined %}
 hadb knows the other site:
   dbsite.linked: []
-{% elif salt["file.file_exists"]("/etc/hadb/other-site.json") %}
+{% else %}
 hadb knows no other site:
   file.absent:
     - name: /etc/hadb/other-site.json

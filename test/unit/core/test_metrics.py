@@ -38,7 +38,7 @@ def test_performance_data_has_every_label_and_follows_the_only_bar() -> None:
     assert nagios.output("WARNING: `a | b`", gauges, 42, 1000) == (
         "WARNING: `a ¦ b` | serving=1;;;0;1 paths_failed=U clients_waiting=U longest_wait=61s;;;0"
         " volume_used=42%;;;0;100 volume_full_in=500s;;;0 share_full_in=0s;;;0 backup_age=600s;;;0"
-        " archive_age=U replay_age=U"
+        " archive_age=U replay_age=U standby_lag=U"
     )
 
 
