@@ -68,6 +68,8 @@ def test_a_replica_without_hadb_is_watched(sites, tmp_path):
 
 def test_no_row_is_lost_no_account_comes_along_and_a_difference_stops_the_promotion(old_and_new):
     old, new, kind = old_and_new
+    with pytest.raises(Failed, match="none of the source"):
+        new.promote(force=True)
     with writing(old, new) as taken:
         until(lambda: len(taken) > 5, PATIENCE, "no writes", 0.1)
         seed(old, new, kind)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import itertools
 import shutil
 
+import pymysql
 import pytest
 from chroots import in_faults
 from database_agent import Database
 from database_chroot import Failed
 from scenario.wait import until
 from test_backup_offsite import connect
-from two_sites import OF_PILLAR, PATIENCE, Side, identity, writing
+from two_sites import OF_PILLAR, PATIENCE, Side, identity, passing, writing
 
 
 @pytest.fixture(params=["trixie", *in_faults("bookworm", "mysql-8.4")])
@@ -237,3 +238,76 @@ def test_the_seed_comes_from_the_repository_off_the_site(pair):
     south.site.pillar = pillar
     assert south.seed()["name"] == name
     assert north.takes(1) and wait_equal(north, south) == {1}
+
+
+def lose_with_archive(lost, standby):
+    lost.site.archive()
+    lost.cut_power()
+    shutil.copytree(lost.site.share, standby.site.outside(OF_PILLAR["backups"]), dirs_exist_ok=True)
+
+
+def test_half_a_transaction_in_the_relay_log_does_not_keep_the_archive_from_being_applied(pair):
+    north, south = pair
+    with passing(north.site.port, most=300_000) as port:
+        south.link_to(port)
+        until(lambda: str(port) in str(south.site.query("SHOW REPLICA STATUS")), PATIENCE, "no new port", 0.3)
+        south.stop_keeping()
+        assert north.takes(1) and wait_equal(north, south)
+        rows = (f"INSERT INTO shop.sold VALUES ({row}, REPEAT('x', 10000))" for row in range(2, 100))
+        north.site.query("BEGIN", *rows, "COMMIT")
+        lose_with_archive(north, south)
+    assert not south.promote(force=True)["warnings"] and south.site.rows() == list(range(1, 100))
+
+
+def test_what_an_applier_that_was_stopped_has_left_is_applied_in_a_promotion(pair):
+    north, south = pair
+    south.site.query("STOP REPLICA SQL_THREAD")
+    assert north.takes(1)
+    until(lambda: not south.call("both.own().channel.has_applied_all"), PATIENCE, "nothing arrives", 0.2)
+    north.cut_power()
+    south.promote(force=True)
+    assert south.site.rows() == [1]
+
+
+def test_a_hand_over_that_the_standby_cannot_take_is_taken_back_by_force(pair):
+    north, south = pair
+    south.site.query("STOP REPLICA SQL_THREAD")
+    north.call("site_role.write('/dbmnt/mysql', Role(Term(2, 9), False, True))")
+    north.wait_for("no-writer")
+    with pytest.raises(Failed, match="neither site takes writes"):
+        north.promote()
+    north.promote(force=True)
+    south.site.query("START REPLICA")
+    assert north.takes(1) and wait_equal(north, south) == {1} and not south.takes(2)
+
+
+def test_a_source_that_dies_in_its_hand_over_follows_the_site_that_was_forced(pair):
+    north, south = pair
+    north.cut_power()
+    north.call("site_role.write('/dbmnt/mysql', Role(Term(2, 9), False, True))")
+    south.promote(force=True)
+    north.boot()
+    north.keep()
+    assert south.takes(1) and wait_equal(north, south) == {1} and north.wait_for()
+
+
+def test_a_closing_that_was_cut_off_is_finished(pair):
+    north, _ = pair
+    north.stop_keeping()
+    with pymysql.connect(host="127.0.0.1", port=north.site.port, user="nova", autocommit=True) as before:
+        north.site.query("SET GLOBAL TRANSACTION READ ONLY")
+        north.call("site_role.write('/dbmnt/mysql', Role(Term(2, 9), False)) or keeper.keep(both, repr)")
+        with pytest.raises(pymysql.Error):
+            before.cursor().execute("INSERT INTO shop.sold (id) VALUES (1)")
+
+
+def test_after_a_whole_restore_at_the_source_the_standby_is_seeded_again(pair):
+    north, south = pair
+    for side in (south, north):
+        side.promote()
+        assert side.takes(side.id) and wait_equal(north, south)
+    north.site.archive()
+    north.site.restore(until="now")
+    until(lambda: set(south.findings()) - {"site-silent"}, PATIENCE, "the standby does not notice", 0.3)
+    south.seed_from(north)
+    assert north.takes(1) and wait_equal(north, south) == {1, 7, 9}

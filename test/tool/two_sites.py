@@ -7,7 +7,9 @@ import itertools
 import json
 import shutil
 import signal
+import socket
 import subprocess
+import sys
 import threading
 
 import pymysql
@@ -173,6 +175,29 @@ def moving_in(old, new):
     new.site.pillar["hadb"]["other_site"] = {"password": PASSWORD, "seed": "/run/seed", "without_hadb": True}
     new.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False)) or keeper.keep(both, repr)")
     new.keep()
+
+
+@contextlib.contextmanager
+def passing(port, most):
+    """Give a port that leads to a server's, and passes on so many bytes of its answers in each connection."""
+
+    def pump(source, target, left):
+        with contextlib.suppress(OSError), source, target:
+            while data := source.recv(4096):
+                target.sendall(data[: max(0, left)])
+                left -= len(data)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            while client := listener.accept()[0]:
+                server = socket.create_connection(("127.0.0.1", port))
+                for ends in ((client, server, sys.maxsize), (server, client, most)):
+                    threading.Thread(target=pump, args=ends, daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        yield listener.getsockname()[1]
+        listener.shutdown(socket.SHUT_RDWR)
 
 
 @contextlib.contextmanager

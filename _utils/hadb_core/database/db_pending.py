@@ -63,10 +63,12 @@ def removed(text: str, in_force: Mapping[str, str], given: Collection[str]) -> d
     written = db_config.of_server(text)
     # The server also takes the beginning of a name, and some options are called otherwise than their variable.
     others = tuple(re.sub("^(default|skip|maximum)_", "", name) for name in written if name not in in_force)
+    # MySQL has each variable of a replica under two names.
+    named = {name.replace("slave", "replica") for name in written}
     return {
         name: {"file": REMOVED, "in_force": in_force[name]}
         for name in given
-        if name in in_force and name not in written and not name.startswith(others)
+        if name in in_force and name.replace("slave", "replica") not in named and not name.startswith(others)
     }
 
 
@@ -136,9 +138,9 @@ def _assignment(name: str, value: str) -> str:
 def refuses(said: str) -> bool:
     """Return whether a client's error is the server's no to such a statement.
 
-    1230 to 1232: this value does not do; 1238 and 1193: not while it runs, or not at all.
+    1230 to 1232: this value does not do; 1238 and 1193: not while it runs, or not at all; 1788: not in one step.
     """
-    return bool(re.search(r"ERROR (?:1193|1230|1231|1232|1238) ", said))
+    return bool(re.search(r"ERROR (?:1193|1230|1231|1232|1238|1788) ", said))
 
 
 def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> bool:

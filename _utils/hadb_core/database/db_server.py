@@ -22,6 +22,7 @@ _UNREACHABLE = re.compile(r"\b(?:ERROR )?(?:2002|2003)\b")  # CR_CONNECTION_ERRO
 
 _ESCAPED = re.compile(r"\\(.)")
 _ESCAPES = {"0": "\0", "n": "\n", "t": "\t"}
+_VALUES = re.compile(r"(?<=Duplicate entry )'.*'(?= for key )|(?<=Query: ).*", re.DOTALL)
 _STORED = re.compile(r"\*[0-9A-Fa-f]{8,}|0x[0-9A-Fa-f]{8,}")
 
 ROOT_BY_SOCKET = "ALTER USER 'root'@'localhost' IDENTIFIED WITH auth_socket;\n"
@@ -30,6 +31,11 @@ ROOT_BY_SOCKET = "ALTER USER 'root'@'localhost' IDENTIFIED WITH auth_socket;\n"
 def unreachable(err: str) -> bool:
     """Return whether a client's error says that no server listens there (the number, not the words)."""
     return bool(_UNREACHABLE.search(err))
+
+
+def without_values(error: str) -> str:
+    """Return a server's error without the statement and the value of a key that it may quote."""
+    return _VALUES.sub("?", error)
 
 
 def unescaped(cell: str) -> str:

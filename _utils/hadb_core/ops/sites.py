@@ -16,7 +16,7 @@ from hadb_core.backup.store.progress import Tell, teller
 from hadb_core.database import db_config, db_pending, db_sites, db_tls
 from hadb_core.database.db_roles import NO_TERM, Role, Term
 from hadb_core.effects import db_client, journal, site_role, turn
-from hadb_core.errors import Refused
+from hadb_core.errors import CommandFailed, Refused
 from hadb_core.host import Host, remote
 from hadb_core.ops import server as server_ops
 from hadb_core.pillar import document as documents
@@ -144,9 +144,14 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
             raise Refused("; ".join(warnings), "`salt-run hadb.backup` at the source")
         done: Seeded = {"name": backup.name}
         if lacking := is_running and keeper.look(servers, role).unreplicated:
-            done["unreplicated"] = str(
-                seeding.save_unreplicated(restorable.volume, database["flavour"], lacking)
-            )
+            try:
+                done["unreplicated"] = str(
+                    seeding.save_unreplicated(restorable.volume, database["flavour"], lacking)
+                )
+            except CommandFailed as error:
+                warnings.append(
+                    f"commits that the source lacks are only in the old data and its binlogs: {error}"
+                )
         # The backup may have rows of earlier terms in which this site wrote.
         site_role.write(database["datadir"], Role(source.term, is_writer=False))
         done["old"] = job.finish_seed(database["user"]["name"], source.commits)["old"]

@@ -73,10 +73,12 @@ def conform(servers: Servers, sight: Sight) -> None:
         servers.stop_following()
     if own.runs_events and not role.is_writer:
         servers.run_events(False)
-    owes_row = db_roles.owes_row(role, own.term)
+    # A site that was promoted without this one has a row of its own, and would lack a second.
+    is_awaited = role.is_writer or (sight.other is not None and sight.other.term < role.term)
+    owes_row = is_awaited and db_roles.owes_row(role, own.term)
     is_to_be_closed = own.is_closed or not role.is_writer
-    # Also where it seems to be closed: that may have been cut off, and the row has to be the last commit.
-    if is_to_be_closed and (owes_row or not own.is_closed):
+    # MySQL lets even root write only after that.
+    if is_to_be_closed and (owes_row or not own.is_shut):
         servers.close()
     if owes_row:
         servers.announce(role.term, own)
@@ -92,7 +94,7 @@ def _is_to_follow(sight: Sight, link: Link) -> bool:
     """Return whether the replication is to be set up. One that has stopped, by an error or by hand, is left alone."""
     role, own, other = sight.role, sight.own, sight.other
     # Only a server that was closed before it was asked has named all its commits. One that is not seeded has no term.
-    if role.is_writer or not (own.is_closed and own.term.number) or sight.unreplicated:
+    if role.is_writer or not (own.is_shut and own.term.number) or sight.unreplicated:
         return False
     if not other or other.term < role.term or other.is_closed:
         return False

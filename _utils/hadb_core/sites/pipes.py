@@ -26,4 +26,5 @@ def pour(read: Sequence[str], link: Link, *, is_logged: bool) -> None:
     if reader.wait() and not writer.returncode:
         raise CommandFailed(read[:1], reader.returncode, err=complaint)
     if writer.returncode:
-        raise CommandFailed(write[:1], writer.returncode, err=db_server.said(said.decode(errors="replace")))
+        error = db_server.without_values(db_server.said(said.decode(errors="replace")))
+        raise CommandFailed(write[:1], writer.returncode, err=error)

@@ -14,6 +14,7 @@ from hadb_core.findings import first_few
 from hadb_core.sites import keeper, leftovers, moving_in, state
 from hadb_core.sites.keeper import Sight
 from hadb_core.sites.servers import Servers
+from hadb_core.sites.state import Channel
 from hadb_core.waiting import polls
 
 Tell = Callable[[str], object]
@@ -46,10 +47,13 @@ def promote(servers: Servers, archive: str, force: bool, test: bool, tell: Tell)
     is_rival = bool(other and not other.is_closed and other.term.number >= role.term.number)
     if role.is_writer and not is_rival:
         return {"is_changed": False, "is_forced": False, "commits": sight.own.commits, "warnings": []}
+    if not sight.own.term.number and not role.is_writer:
+        raise Refused("this site has none of the source's data yet", "`salt-run state.orchestrate hadb.orch`")
     if servers.link.is_moving_in and other and not role.is_writer and not force:
         return _move_in(servers, sight, test, tell)
-    # Where both write, or neither does, only an operator knows which one is to.
-    is_forced = role.is_writer or not other or (other.is_closed and other.term.writer != sight.own.server_id)
+    # Where both write, or neither does and no hand-over can end by itself, only an operator knows which one is to.
+    is_handed_over = other is not None and other.term.writer == sight.own.server_id and _follows(sight)
+    is_forced = role.is_writer or not other or (other.is_closed and not is_handed_over)
     if is_forced and not force:
         raise _needs_force(sight, servers.link.address)
     if not is_forced:
@@ -96,14 +100,19 @@ def _needs_force(sight: Sight, address: str) -> Refused:
             "What it has not sent is lost",
         )
     found = "both sites take writes" if sight.role.is_writer else "neither site takes writes"
-    return Refused(found, "force=True at the site that is to go on")
+    return Refused(found, "force=True at the site that is to go on; it keeps only the commits that it has")
+
+
+def _follows(sight: Sight) -> bool:
+    channel = sight.own.channel
+    return channel is not None and channel.is_applying and channel.is_trying
 
 
 def _refuse_unfit(sight: Sight) -> None:
     channel = sight.own.channel
     if lacking := sight.unreplicated:
         raise Refused(f"this site has commits that the other lacks: {', '.join(lacking)}", _STATUS)
-    if not (channel and channel.is_applying and channel.is_trying):
+    if not _follows(sight):
         raise Refused(
             f"this site does not follow the other: {channel.error if channel else 'not yet'}", _STATUS
         )
@@ -141,11 +150,9 @@ def _is_close(servers: Servers) -> bool:
 
 def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> str:
     with site_role.changing():
-        if servers.own().channel:
+        if channel := servers.own().channel:
             tell("Applying what has arrived")
-            servers.stop_receiving()
-            if not any(_has_applied_all(servers) for _ in polls(_APPLYING, 0.1)):
-                raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
+            warnings += _apply_the_rest(servers, channel)
             warnings += _complete_from(archive, servers, tell) if archive else []
             servers.stop_following()
         stored = site_role.read(servers.link.datadir)
@@ -158,11 +165,23 @@ def _alone(servers: Servers, archive: str, warnings: list[str], tell: Tell) -> s
         return sight.own.commits
 
 
+def _apply_the_rest(servers: Servers, channel: Channel) -> list[str]:
+    """End the replication when its relay log is applied. Returns warnings."""
+    # First, because MariaDB discards that log when a thread starts after both were stopped.
+    if not (channel.is_applying or channel.has_failed):
+        servers.replica("START", "SQL_THREAD")
+    servers.replica("STOP", "IO_THREAD")
+    if not any(_has_applied_all(servers) for _ in polls(_APPLYING, 0.1)):
+        raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
+    # Half a transaction may have arrived, whose locks the applier keeps.
+    servers.replica("STOP")
+    last = servers.own().channel
+    return [f"not all that had arrived is applied: {last.error}"] if last and last.has_failed else []
+
+
 def _complete_from(archive: str, servers: Servers, tell: Tell) -> list[str]:
     """Apply what the archive has beyond that. Returns warnings: a lost archive must not keep a site down."""
     own = servers.own()
-    if own.channel and not own.channel.is_applying:
-        return [f"the standby had stopped applying: {own.channel.error or 'its thread was stopped'}"]
     try:
         if not (logs := leftovers.archived(share.catalog(archive), own)):
             return [f"{archive} has no later binlogs of the other site"]

@@ -68,7 +68,6 @@ def _selecting(commits: str, flavour: str) -> list[str]:
     if flavour == "mysql":
         return [f"--include-gtids={commits}"]
     domain, server, numbers = commits.split("-")
-    first, last = map(int, numbers.split(".."))
+    first = int(numbers.partition("..")[0])
     begin = [f"--start-position={domain}-{server}-{first - 1}"] if first > 1 else []
-    ours = [f"--do-server-ids={server}", "--skip-gtid-strict-mode"]
-    return [*begin, f"--stop-position={domain}-{server}-{last}", *ours]
+    return [*begin, f"--do-server-ids={server}", "--skip-gtid-strict-mode"]

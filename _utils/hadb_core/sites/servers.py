@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from typing import Literal
 
 from hadb_core.database import db_processes, db_server, db_sql
 from hadb_core.database.db_roles import Term
@@ -140,9 +141,11 @@ class Servers:
         change = _FOLLOW[link.flavour].replace("{options}", listed)
         self._execute(f"{_WRITING}STOP REPLICA;\n{change}START REPLICA;\n", hide=[link.password])
 
-    def stop_receiving(self) -> None:
-        """Take nothing more from the other site, but apply what has arrived."""
-        self._execute(f"{_WRITING}STOP REPLICA IO_THREAD;\n")
+    def replica(
+        self, verb: Literal["START", "STOP"], thread: Literal["IO_THREAD", "SQL_THREAD", ""] = ""
+    ) -> None:
+        """Start or stop one thread of the replication, or both."""
+        self._execute(f"{_WRITING}{verb} REPLICA {thread};\n")
 
     def stop_following(self) -> None:
         """Forget the other site as a source."""

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from hadb_core.database import db_server
 from hadb_core.database.db_roles import Term
 from hadb_core.database.db_sites import DATABASE
 
@@ -22,8 +23,6 @@ _OF_FLAVOUR = {
 }
 # A line of the client's --vertical output; a value may go on in further lines.
 _FIELD = re.compile(r"^ *(\w+): ?(.*(?:\n(?! *\w+: ?$| *\w+: |\*{9}).+)*)", re.MULTILINE)
-# An error names the statement, or the value of a key.
-_VALUES = re.compile(r"(?<=Duplicate entry )'.*'(?= for key )|(?<=Query: ).*", re.DOTALL)
 
 
 class Channel(NamedTuple):
@@ -35,6 +34,8 @@ class Channel(NamedTuple):
         The other site's binlog that it has applied up to.
     address, is_refused
         Where it connects to, with the port; whether its password is refused there.
+    has_failed
+        A commit did not apply.
     """
 
     is_receiving: bool
@@ -46,6 +47,7 @@ class Channel(NamedTuple):
     needs: str
     address: tuple[str, int]
     is_refused: bool
+    has_failed: bool
 
 
 class State(NamedTuple):
@@ -56,7 +58,7 @@ class State(NamedTuple):
     passes_on
         Whether its binlog has what it applies. Its own backups need that, and whoever is to follow it.
     is_closed
-        Whether hadb has made it read-only.
+        Whether hadb has made it read-only, or has begun to.
     asker
         The ``server_id`` of the site that has just asked it to hand over; 0 if none has.
     """
@@ -70,6 +72,11 @@ class State(NamedTuple):
     asker: int
     is_read_only: bool
     runs_events: bool
+
+    @property
+    def is_shut(self) -> bool:
+        """Whether the closing has come to its end. Before that, sessions that were there can still commit."""
+        return self.is_closed and self.is_read_only
 
     @property
     def position(self) -> str:
@@ -122,10 +129,11 @@ def _channel(said: Mapping[str, str]) -> Channel:
         is_applying=said["Slave_SQL_Running"] == "Yes",
         has_applied_all=is_at_the_end or applied == (said["Master_Log_File"], said["Read_Master_Log_Pos"]),
         lag=int(lag) if lag.isdecimal() and said["Slave_IO_Running"] == "Yes" else None,
-        error=_VALUES.sub("?", said["Last_SQL_Error"] or said["Last_IO_Error"]),
+        error=db_server.without_values(said["Last_SQL_Error"] or said["Last_IO_Error"]),
         needs=applied[0],
         address=(said["Master_Host"], int(said["Master_Port"])),
         is_refused=said["Last_IO_Errno"] == "1045",
+        has_failed=said["Last_SQL_Errno"] != "0",
     )
 
 

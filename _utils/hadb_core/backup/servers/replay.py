@@ -27,7 +27,6 @@ _MISSING_ROW = "1032"
 _IN_A_GRANT_TABLE = re.compile(
     r" on table mysql\.(db|user|\w+_priv|roles_mapping|role_edges|default_roles|global_grants);"
 )
-_DUPLICATE = re.compile(r"(?<=Duplicate entry )'.*'(?= for key )", re.DOTALL)
 _IN_MEMORY = (
     "SELECT JSON_OBJECT('name', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME)) FROM information_schema.TABLES"
     " WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE';\n"
@@ -65,7 +64,7 @@ class Failed(Refused):
     """A commit does not replay. ``without_values`` lacks its statement and a duplicate key, for the status."""
 
     def __init__(self, commit: Commit, statements: str, error: str, remedy: str) -> None:
-        why = _DUPLICATE.sub("?", error)
+        why = db_server.without_values(error)
         self.without_values = f"the replay fails at {commits.described(commit, '')}: {why}"
         super().__init__(f"the replay fails at {commits.described(commit, statements)}: {error}", remedy)
 
