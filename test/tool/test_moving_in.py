@@ -99,6 +99,7 @@ def test_from_galera_the_rows_of_another_node_arrive_too(sites, tmp_path):
     def join(side, port, address):
         galera = {
             "wsrep_on": "ON",
+            "wsrep_sst_method": "skip",
             "wsrep_provider": "/usr/lib/galera/libgalera_smm.so",
             "wsrep_node_address": "127.0.0.1",
         }
