@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shutil
 import signal
-import subprocess
 
 import pytest
 from chroots import in_faults
@@ -94,27 +93,26 @@ def test_from_galera_the_rows_of_another_node_arrive_too(sites, tmp_path):
     pem = identity(tmp_path)
     old, beside = (Side(sites(), 1, pem) for _ in range(2))
     new = Side(sites(), 9, pem, **db_sites.OF_MOVING_IN)
-    ports = [small("mariadb")["port"] for _ in range(2)]
+    group, own, transfer = (small("mariadb")["port"] for _ in range(3))
 
     def join(side, port, address):
         galera = {
             "wsrep_on": "ON",
-            "wsrep_sst_method": "skip",
             "wsrep_provider": "/usr/lib/galera/libgalera_smm.so",
-            "wsrep_node_address": "127.0.0.1",
+            "wsrep_provider_options": f"gmcast.listen_addr=tcp://127.0.0.1:{port};gcache.size=8M",
+            "wsrep_node_address": f"127.0.0.1:{port}",
+            "wsrep_cluster_address": f"gcomm://{address}",
+            "wsrep_sst_receive_address": f"127.0.0.1:{transfer}",
         }
-        listening = {"wsrep_provider_options": f"gmcast.listen_addr=tcp://127.0.0.1:{port};gcache.size=8M"}
-        side.site.restart(**side.settings, **galera, **listening, wsrep_cluster_address=f"gcomm://{address}")
-
-    # From the same state, the second node needs no transfer.
-    join(old, ports[0], "")
-    old.site.query(f"GRANT SELECT ON *.* TO {db_sites.ACCOUNT}")
-    for side in (old, beside):
         side.site.kill(signal.SIGTERM)
-    shutil.rmtree(beside.site.datadir)
-    subprocess.run(["cp", "-a", old.site.datadir, beside.site.datadir], check=True)
-    join(old, ports[0], "")
-    join(beside, ports[1], f"127.0.0.1:{ports[0]}")
+        side.site.set(**side.settings, **galera)
+        with (side.site.work / "etc/my.cnf").open("a") as options:
+            options.write("[sst]\nssl-mode = DISABLED\n")
+        side.site.start()
+
+    join(old, group, "")
+    old.site.query(f"GRANT SELECT ON *.* TO {db_sites.ACCOUNT}")
+    join(beside, own, f"127.0.0.1:{group}")
     moving_in(old, new)
     try:
         with writing(old, beside) as taken:
