@@ -109,6 +109,8 @@ def test_from_galera_the_rows_of_another_node_arrive_too(sites, tmp_path):
         with (side.site.work / "etc/my.cnf").open("a") as options:
             options.write("[sst]\nssl-mode = DISABLED\n")
         side.site.start()
+        state = "SHOW STATUS LIKE 'wsrep_local_state_comment'"
+        until(lambda: side.site.query(state)[0][1] == "Synced", PATIENCE, "it does not join", 0.3)
 
     join(old, group, "")
     old.site.query(f"GRANT SELECT ON *.* TO {db_sites.ACCOUNT}")

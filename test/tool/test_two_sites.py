@@ -211,6 +211,7 @@ def test_the_source_warns_before_and_after_it_purges_what_the_standby_needs(pair
     needed = north.site.log()
     south.cut_power()
     assert warned(25).startswith(f"the standby needs {needed}, which may be purged at ")
+    north.site.query("FLUSH BINARY LOGS")
     north.site.purge()
     assert warned(0) == f"{needed}, which the standby needs, is purged"
 
