@@ -125,7 +125,7 @@ class Sites:
             for name, lab in self.labs.items():
                 far = self.labs[self.other(name)]
                 hosts = (*far.addresses, *(node["address"] for node in far.pillar["nodes"].values()))
-                for node in lab.nodes:
+                for node in (one for one in lab.nodes if lab.power(one) == "on"):
                     lab.ask(
                         node, "; ".join(f"ip route {verb} blackhole {host}" for host in hosts), check=False
                     )

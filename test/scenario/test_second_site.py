@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import itertools
 import random
+import re
 import time
 
 import pytest
 from bench.native import containers
 
+from hadb_core.sites import state
 from scenario import results
 from scenario.at_once import of_each
 from scenario.cloud import events
@@ -69,7 +71,7 @@ def interrupted_promotion(sites, chance):
     victim, asker = events.ready(lab), home_of(sites.labs[name])
     asked = "SELECT COUNT(*) FROM hadb_sites.requests"
     source, before = home_of(sites.labs[sites.source]), sites.sql(sites.source, asked)
-    lab.ask(asker, "systemd-run --collect salt-call dbsite.promote")
+    lab.ask(asker, "systemd-run --collect $(command -v salt-call) dbsite.promote")
     until(lambda: lab.ask(source, f"mysql -Ne '{asked}'").stdout != before, PATIENCE, "no request", 0.05)
     time.sleep(chance.uniform(0, 1.5))
     lab.verb("power", victim, "off")
@@ -121,12 +123,17 @@ def test_a_lost_source_returns_as_the_standby_and_its_last_commits_are_kept(site
         arrived = sites.rows(new)
         done = sites.runner(new, "promote", "force=True")
         sites.source = new
-        assert done["has all commits up to"], done
         lost.verb("mend")
         until(lambda: "#standby-diverged" in sites.status(old), 2 * PATIENCE, lambda: sites.status(old), 2)
     assert_one_writer(taken, 1)
     only_there = {row for _, _, row, name in taken if name == old} - arrived
     assert only_there and only_there <= sites.rows(old) and not only_there & sites.rows(new)
+    # Each row is a commit, so the report leaves out as many as only the old source has.
+    is_mysql = lost.database["flavour"] == "mysql"
+    commits = sites.sql(old, f"SELECT @@GLOBAL.{'gtid_executed' if is_mysql else 'gtid_binlog_state'}")
+    (beyond,) = state.beyond(commits.replace("\\n", "").strip(), done["has all commits up to"])
+    first, last = map(int, re.findall(r"\d+", beyond)[-2:])
+    assert last - first + 1 == len(sites.rows(old) - arrived) and arrived <= sites.rows(new)
     lost.wait_minions()
     sites.pass_backup()
     seeded = sites.runner(old, "restore", "standby=True", "replace=True")
