@@ -155,6 +155,7 @@ def test_both_sites_verify_and_make_backups(sites):
             2,
         )
         sites.orchestrate(name)
-        assert not (found := sites.runner(name, "verify"))["findings"] or "error" not in str(
-            found["findings"]
-        ), found
+        verified = sites.runner(name, "verify")
+        assert (verified["access"], verified["clients"]) == ("ok", "ok"), verified
+        role = "the source; its standby is " if name == sites.source else "the standby, and is "
+        assert re.fullmatch(rf"{role}\d+ s behind", sites.runner(name, "status")["site"])

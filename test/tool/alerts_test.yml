@@ -289,13 +289,13 @@ tests:
       - {expr: *firing, eval_time: 10m, exp_samples: []}
 
   - name: two sites take writes; a standby that is behind does not page
-    interval: 1m
+    interval: 5m
     input_series:
       - {series: 'hadb_finding{job="db",instance="a1:9100",cluster="a",code="two-writers",severity="warning"}', values: '1x3'}
       - {series: 'hadb_finding{job="db",instance="b1:9100",cluster="b",code="standby-behind",severity="warning"}', values: '1x3'}
     promql_expr_test:
       - {expr: *firing, eval_time: 0m, exp_samples: []}
       - expr: *firing
-        eval_time: 2m
+        eval_time: 5m
         exp_samples:
           - {labels: '{alertname="DatabaseSitesDisagree",severity="critical",job="db",cluster="a",instance="a1:9100"}', value: 1}

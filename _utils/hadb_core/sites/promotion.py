@@ -173,9 +173,9 @@ def _apply_the_rest(servers: Servers, channel: Channel) -> list[str]:
     servers.replica("STOP", "IO_THREAD")
     if not any(_has_applied_all(servers) for _ in polls(_APPLYING, 0.1)):
         raise HadbError(f"what has arrived is not applied after {_APPLYING} s; run this again")
-    # Half a transaction may have arrived, whose locks the applier keeps.
-    servers.replica("STOP")
     last = servers.own().channel
+    # Half a transaction may have arrived, whose locks the applier keeps. MySQL takes its end for a failure.
+    servers.replica("STOP")
     return [f"not all that had arrived is applied: {last.error}"] if last and last.has_failed else []
 
 
