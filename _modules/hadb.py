@@ -240,8 +240,8 @@ def facts(
     topics
         A list out of ``system``, ``luns``, ``volume``, ``bmc``, ``fenced``, ``cipher_zero``, ``corosync``,
         ``cluster``, ``clients``, ``access``, ``reservations``, ``sbd``, ``configuration``, ``settings``, ``takeover``,
-        ``unfit``, ``certificates``, ``backup``, ``offsite``, ``site``, ``feature_set``, ``switchover``, ``top``, ``clock``,
-        ``drill``, ``unbuilt``, ``ports`` (which both nodes have to be asked for at once).
+        ``unfit``, ``certificates``, ``backup``, ``offsite``, ``site``, ``feature_set``, ``switchover``, ``top``,
+        ``clock``, ``drill``, ``unbuilt``, ``ports`` (which both nodes have to be asked for at once).
     pillar
         What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
     turn

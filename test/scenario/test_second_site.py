@@ -156,6 +156,6 @@ def test_both_sites_verify_and_make_backups(sites):
         )
         sites.orchestrate(name)
         verified = sites.runner(name, "verify")
-        assert (verified["access"], verified["clients"]) == ("ok", "ok"), verified
+        assert (verified["access"], verified["clients"]) == ("proven", "proven"), verified
         role = "the source; its standby is " if name == sites.source else "the standby, and is "
         assert re.fullmatch(rf"{role}\d+ s behind", sites.runner(name, "status")["site"])
