@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import itertools
 import shlex
+import subprocess
 import threading
 import time
 
@@ -121,14 +122,13 @@ class Sites:
     def cut(self):
         """Let no packet pass between the sites."""
 
+        # In each node's network namespace, which outlasts its power.
         def route(verb):
             for name, lab in self.labs.items():
                 far = self.labs[self.other(name)]
                 hosts = (*far.addresses, *(node["address"] for node in far.pillar["nodes"].values()))
-                for node in (one for one in lab.nodes if lab.power(one) == "on"):
-                    lab.ask(
-                        node, "; ".join(f"ip route {verb} blackhole {host}" for host in hosts), check=False
-                    )
+                for node, host in itertools.product(lab.nodes, hosts):
+                    subprocess.run(lab.run.inside_of(node, "ip", "route", verb, "blackhole", host), check=True)
 
         route("add")
         try:

@@ -158,4 +158,4 @@ def test_both_sites_verify_and_make_backups(sites):
         verified = sites.runner(name, "verify")
         assert (verified["access"], verified["clients"]) == ("proven", "proven"), verified
         role = "the source; its standby is " if name == sites.source else "the standby, and is "
-        assert re.fullmatch(rf"{role}\d+ s behind", sites.runner(name, "status")["site"])
+        assert re.fullmatch(rf"{role}(at most )?\d+ s behind", sites.runner(name, "status")["site"])

@@ -8,7 +8,7 @@ from hadb_core.findings import Finding, finding, first_few
 from hadb_core.sites.keeper import Sight
 from hadb_core.sites.state import Channel
 
-LAGGING = 60  # s
+LAGGING, _STEADY = 60, 2  # s
 SEED = "`salt-run hadb.restore standby=True replace=True` at the standby seeds it again"
 
 
@@ -20,7 +20,10 @@ def lag(sight: Sight) -> int | None:
 
 def summary(sight: Sight) -> str:
     """Return this site's role, and the lag."""
-    behind = "does not follow" if (seconds := lag(sight)) is None else f"is {seconds} s behind"
+    seconds = lag(sight)
+    # Under load it changes at each look, and Pacemaker notes each change of these words in both journals.
+    by = f"at most {_STEADY}" if (seconds or 0) <= _STEADY else seconds
+    behind = "does not follow" if seconds is None else f"is {by} s behind"
     return f"the source; its standby {behind}" if sight.role.is_writer else f"the standby, and {behind}"
 
 
