@@ -23,6 +23,19 @@ from scenario.wait import until
 pytestmark = pytest.mark.faults
 
 _EVENTS = {"mariadb": 40, "mysql": 10}
+_IS_STANDBY = """grep -q '"is_writer": false' /dbmnt/.hadb-role"""
+_OF_ROLE = "flock /run/hadb-role.lock sleep 600"
+_OF_ROW = "mysql -e 'LOCK TABLES hadb_sites.terms READ; DO SLEEP(600)'"
+_IS_ASKED = "mysql -Ne 'SELECT 1 FROM hadb_sites.requests WHERE at > UNIX_TIMESTAMP() - 5' | grep -q 1"
+_IS_ANNOUNCED = (
+    "mysql -Ne 'SELECT writer != @@server_id FROM hadb_sites.terms ORDER BY number DESC LIMIT 1' | grep -q 1"
+)
+# Whether it is held at the source, by what, and what shows there that the hand-over has come so far.
+_STEPS = {
+    "asked": (True, _OF_ROLE, _IS_ASKED),
+    "decided": (True, _OF_ROW, _IS_STANDBY),
+    "announced": (False, _OF_ROLE, _IS_ANNOUNCED),
+}
 
 
 @pytest.fixture(scope="module", params=_EVENTS)
@@ -65,16 +78,23 @@ def promotion(sites, _):
 
 
 def interrupted_promotion(sites, chance):
-    """Cut the power of either site's active node at about the time of the hand-over, and then finish the command."""
+    """Hold a hand-over at one of its steps, cut the power of either site's active node there, and run the command again.
+
+    Unheld it takes a fifth of a second, and the power would go after it.
+    """
     name = sites.other(sites.source)
-    lab = sites.labs[chance.choice(sorted(sites.labs))]
-    victim, asker = events.ready(lab), home_of(sites.labs[name])
-    asked = "SELECT COUNT(*) FROM hadb_sites.requests"
-    source, before = home_of(sites.labs[sites.source]), sites.sql(sites.source, asked)
-    lab.ask(asker, "systemd-run --collect $(command -v salt-call) dbsite.promote")
-    until(lambda: lab.ask(source, f"mysql -Ne '{asked}'").stdout != before, PATIENCE, "no request", 0.05)
-    time.sleep(chance.uniform(0, 1.5))
-    lab.verb("power", victim, "off")
+    source, standby = (events.ready(sites.labs[one]) for one in (sites.source, name))
+    step, (is_at_source, hold, reached) = chance.choice(sorted(_STEPS.items()))
+    holder, victim, ask = source if is_at_source else standby, chance.choice((source, standby)), sites.lab.ask
+    ask(holder, f"systemd-run --collect --unit=hold {hold}; sleep 1")
+    ask(standby, "systemd-run --collect $(command -v salt-call) dbsite.promote")
+    until(lambda: ask(source, reached, check=False).returncode == 0, PATIENCE, f"never {step}", 0.1)
+    assert ask(standby, _IS_STANDBY, check=False).returncode == 0, "the hand-over was not held"
+    sites.lab.verb("power", victim, "off")
+    if holder != victim:
+        ask(holder, "systemctl stop hold")
+    print(f"{step}; {victim} of the {'source' if victim == source else 'standby'} is off", flush=True)
+    lab = sites.labs[sites.source if victim == source else name]
     time.sleep(10)
     lab.verb("mend")
     home_of(lab)
