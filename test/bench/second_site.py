@@ -23,7 +23,7 @@ from bench.peer.clients import Login
 from bench.peer.programs import Programs
 from hadb_core.sites import link
 
-_ROUNDS, _THREADS, _WARM, _MEASURED = 5, 4, 3, 15
+_ROUNDS, _THREADS, _WARM, _MEASURED = 6, 4, 3, 15
 _SETTLED = 3  # s of writes before and after a command
 
 
