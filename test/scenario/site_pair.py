@@ -13,7 +13,7 @@ import certificates
 import pymysql
 from bench.native import containers
 
-from hadblab import ssh, topology_file
+from hadblab import ssh
 from scenario import debian, two_clusters
 from scenario.at_once import of_each
 from scenario.client import network
@@ -32,15 +32,9 @@ class Sites:
 
     def __init__(self, folder, flavour="mariadb"):
         self.source, self._flavour = NORTH, flavour
-        machines = two_clusters.topology()
-        for node in machines["nodes"].values():
-            node["container"] = node["role"] == "node"
-        lun = machines["luns"][0]
-        machines["luns"] = [
-            lun | {"name": f"lun{number}", "serial": f"{number + 1}{'0' * 31}"} for number in range(4)
-        ]
+        machines, of_south = two_clusters.of_containers()
         more = {name: self._pillar(name) for name in (NORTH, SOUTH)}
-        more[SOUTH]["hadb:storage:luns"] = [{"wwid": topology_file.parse(machines).luns[2].wwid}]
+        more[SOUTH]["hadb:storage:luns"] = of_south
         self._topology, self._file, self.labs = two_clusters.described(folder, machines, more)
         self.lab = self.labs[NORTH]
 
@@ -128,7 +122,9 @@ class Sites:
                 far = self.labs[self.other(name)]
                 hosts = (*far.addresses, *(node["address"] for node in far.pillar["nodes"].values()))
                 for node, host in itertools.product(lab.nodes, hosts):
-                    subprocess.run(lab.run.inside_of(node, "ip", "route", verb, "blackhole", host), check=True)
+                    subprocess.run(
+                        lab.run.inside_of(node, "ip", "route", verb, "blackhole", host), check=True
+                    )
 
         route("add")
         try:

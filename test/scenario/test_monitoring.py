@@ -10,7 +10,6 @@ import re
 import shlex
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import dashboard
 import pytest
@@ -19,7 +18,7 @@ from bench.native import containers
 
 from hadb_core import space
 from hadb_core.effects import sizes
-from hadblab import ssh, topology_file
+from hadblab import ssh
 from scenario import debian, prometheus, results, two_clusters
 from scenario.at_once import of_each
 from scenario.formula import released
@@ -188,20 +187,13 @@ def _wait_for(lab: Lab, question: str) -> None:
 
 
 def _described(folder: Path) -> tuple[Path, Path, Labs]:
-    machines: dict[str, Any] = two_clusters.topology()
-    for node in machines["nodes"].values():
-        node["container"] = node["role"] == "node"
-    # A cluster of containers takes two LUNs.
-    machines["luns"] = [
-        machines["luns"][0] | {"name": f"lun{number}", "serial": f"{number + 1}{'0' * 31}"}
-        for number in range(4)
-    ]
+    machines, of_south = two_clusters.of_containers()
     (account,) = re.findall(r"```yaml\n(hadb:.*?)```", _PAGE, re.DOTALL)
     exporter = yaml.safe_load(account)["hadb"]["database"]["accounts"]["exporter"]
     shared = {**containers.WITHOUT_A_SAN, "hadb:database:accounts:exporter": exporter}
     more = {
         NORTH: shared | {"hadb:backup": {"directory": _BACKUPS}},
-        SOUTH: shared | {"hadb:storage:luns": [{"wwid": topology_file.parse(machines).luns[2].wwid}]},
+        SOUTH: shared | {"hadb:storage:luns": of_south},
     }
     return two_clusters.described(folder, machines, more)
 

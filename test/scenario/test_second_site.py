@@ -110,10 +110,10 @@ def assert_one_writer(taken, changes):
     return [after[0][1] - before[-1][1] for before, after in itertools.pairwise(turns)]
 
 
-def test_no_row_is_lost_and_one_site_writes_through_a_seeded_sequence(sites, count=0):
+def test_no_row_is_lost_and_one_site_writes_through_a_seeded_sequence(sites):
     chance, changes = random.Random(130), 0
     kinds = [switchover, power_cut, cut_link, promotion, interrupted_promotion]
-    order = kinds * ((count or _EVENTS[sites.lab.database["flavour"]]) // len(kinds))
+    order = kinds * (_EVENTS[sites.lab.database["flavour"]] // len(kinds))
     chance.shuffle(order)
     with sites.writing() as taken:
         for event in order:

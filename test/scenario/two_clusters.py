@@ -39,6 +39,19 @@ def topology() -> dict[str, Any]:
     return doc
 
 
+def of_containers() -> tuple[dict[str, Any], list[dict[str, str]]]:
+    """Return that topology with containers as nodes, and what the south's pillar has to say of its LUNs then."""
+    machines = topology()
+    for node in machines["nodes"].values():
+        node["container"] = node["role"] == "node"
+    # A cluster of containers takes two LUNs.
+    lun = machines["luns"][0]
+    machines["luns"] = [
+        lun | {"name": f"lun{number}", "serial": f"{number + 1}{'0' * 31}"} for number in range(4)
+    ]
+    return machines, [{"wwid": topology_file.parse(machines).luns[2].wwid}]
+
+
 def pillars() -> dict[str, dict[str, Any]]:
     """Return each cluster's pillar, by its name."""
     north = yaml.safe_load(PILLAR.read_text(encoding="utf-8"))

@@ -6,11 +6,11 @@ It has no terms, so it counts as the writer of the first. Its accounts are not t
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from pathlib import Path
 
 from hadb_core import files
 from hadb_core.backup.servers import gtids, hot_copy, trial
+from hadb_core.backup.store.progress import Tell
 from hadb_core.database import db_datadir, db_facts, db_sql
 from hadb_core.effects import db_client
 from hadb_core.errors import Refused
@@ -19,8 +19,6 @@ from hadb_core.process import RunAll, run
 from hadb_core.sites import pipes
 from hadb_core.sites.servers import Servers
 from hadb_core.sites.state import State
-
-Tell = Callable[[str], object]
 
 DUMP = {
     "mariadb": "mariadb-dump --single-transaction --master-data=2 --gtid --routines --events --databases ...",

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TypedDict
 
 from hadb_core.backup.store import share
+from hadb_core.backup.store.progress import Tell
 from hadb_core.database import db_roles
 from hadb_core.database.db_roles import Role
 from hadb_core.effects import site_role
@@ -16,8 +16,6 @@ from hadb_core.sites.keeper import Sight
 from hadb_core.sites.servers import Servers
 from hadb_core.sites.state import Channel
 from hadb_core.waiting import polls
-
-Tell = Callable[[str], object]
 
 _CATCHING_UP, _APPLYING = 600, 3600  # s
 _ANSWER = state.REQUEST_LIFE + 70  # s; the other site may need a minute to end its clients' sessions
