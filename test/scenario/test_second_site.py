@@ -78,7 +78,7 @@ def promotion(sites, _):
 
 
 def interrupted_promotion(sites, chance):
-    """Hold a hand-over at one of its steps, cut the power of either site's active node there, and run the command again.
+    """Hold a hand-over at one of its steps, cut the power of either active node there, and run the command again.
 
     Unheld it takes a fifth of a second, and the power would go after it.
     """

@@ -312,3 +312,15 @@ def test_after_a_whole_restore_at_the_source_the_standby_is_seeded_again(pair):
     until(lambda: set(south.findings()) - {"site-silent"}, PATIENCE, "the standby does not notice", 0.3)
     south.seed_from(north)
     assert north.takes(1) and wait_equal(north, south) == {1, 7, 9}
+
+
+def test_a_site_whose_stored_role_is_damaged_starts_closed_and_learns_it_again(pair):
+    north, south = pair
+    for side in pair:
+        side.cut_power()
+        (side.site.work / "dbmnt/.hadb-role").write_text("{")
+        side.boot()
+        assert not side.takes(1)
+        side.keep()
+        until(lambda side=side: north.takes(side.id), PATIENCE, "the source stays closed", 0.2)
+    assert wait_equal(north, south) == {7, 9} and not south.takes(2)

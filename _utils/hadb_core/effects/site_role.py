@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from hadb_core import files, untrusted
-from hadb_core.database.db_roles import Role, Term
+from hadb_core.database.db_roles import NO_TERM, Role, Term
 from hadb_core.effects import turn
 from hadb_core.errors import Refused
 
@@ -24,7 +24,10 @@ def path_of(datadir: str | Path) -> Path:
 
 
 def read(datadir: str | Path) -> Role | None:
-    """Return the role; None for a site that has never had another. Raises Refused where the file is damaged."""
+    """Return the role; None for a site that has never had another.
+
+    With a damaged file it is a standby that knows no term, and so learns its role from both databases.
+    """
     path = path_of(datadir)
     try:
         path.lstat()
@@ -36,10 +39,7 @@ def read(datadir: str | Path) -> Role | None:
             Term(*map(int, said["term"])), said["is_writer"] is True, said["is_announced_here"] is True
         )
     except (ValueError, TypeError, KeyError):
-        raise Refused(
-            f"{path} is damaged, so this site takes no writes",
-            "if the other site does not write either: `salt-run hadb.promote force=True`",
-        ) from None
+        return Role(NO_TERM, is_writer=False)
 
 
 def is_standby(datadir: str | Path) -> bool:

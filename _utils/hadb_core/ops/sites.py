@@ -156,7 +156,7 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
         site_role.write(database["datadir"], Role(source.term, is_writer=False))
         done["old"] = job.finish_seed(database["user"]["name"], source.commits)["old"]
     if db_client.ping(host.run_all, socket):
-        keeper.keep(servers, print)
+        keeper.keep(servers, teller(host, progress))
     return {**done, "warnings": [*warnings, *job.warnings]}
 
 
