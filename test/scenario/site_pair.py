@@ -17,6 +17,7 @@ from hadblab import ssh
 from scenario import debian, two_clusters
 from scenario.at_once import of_each
 from scenario.client import network
+from scenario.cloud import events
 from scenario.formula.salt_result import failed, orchestration
 from scenario.lab import UP_SECONDS, document
 from scenario.stage import home_of
@@ -31,11 +32,16 @@ class Sites:
     """``labs`` has a hand on each by its name; ``source`` is the name of the one that is to take writes."""
 
     def __init__(self, folder, flavour="mariadb"):
-        self.source, self._flavour = NORTH, flavour
+        self.source, self._flavour, self._folder = NORTH, flavour, folder
+        self._describe(is_alone=True)
+
+    def _describe(self, is_alone):
         machines, of_south = two_clusters.of_containers()
         more = {name: self._pillar(name) for name in (NORTH, SOUTH)}
         more[SOUTH]["hadb:storage:luns"] = of_south
-        self._topology, self._file, self.labs = two_clusters.described(folder, machines, more)
+        if is_alone:
+            del more[NORTH]["hadb:other_site"]
+        self._topology, self._file, self.labs = two_clusters.described(self._folder, machines, more)
         self.lab = self.labs[NORTH]
 
     def _pillar(self, name, authority=certificates.issue("lab")):  # noqa: B008 - one for both sites
@@ -71,8 +77,13 @@ class Sites:
                 debian.offer_mysql(lab)
 
     def build(self):
+        """Follow the manual, for a source that is in service before it gets a standby."""
         self.orchestrate(NORTH)
         self.sql(NORTH, "CREATE TABLE nova.written (id BIGINT PRIMARY KEY, site CHAR(5))")
+        self._describe(is_alone=False)
+        self.orchestrate(NORTH)
+        events.ready(self.lab)
+        assert "error" not in (applied := self.runner(NORTH, "pending", "apply=True")), applied
         self.pass_backup()
         self.orchestrate(SOUTH)
         self.wait_following()
