@@ -6,7 +6,7 @@ import certificates
 import pytest
 
 import documents
-from hadb_core.database import db_config
+from hadb_core.database import db_config, db_pending
 from hadb_core.pillar import access, document_faults, services
 from hadb_core.pillar.document import merge, redacted
 
@@ -64,3 +64,12 @@ def test_sites_of_different_names_have_different_ids_and_a_site_alone_gets_nothi
 def test_what_cannot_work_is_refused_with_its_line(section, more, fault):
     (found,) = document_faults.faults(documents.completed(pillar(SECTION | section, **more)))
     assert found.startswith(fault)
+
+
+def test_mysqls_settings_for_it_wait_for_a_switchover_and_none_counts_as_removed_by_its_old_name():
+    assert (
+        db_pending.cost("ERROR 1788 (HY000) at line 2: can only be changed one step at a time")
+        == db_pending.BY_SWITCHOVER
+    )
+    in_force = {"replica_net_timeout": "5", "slave_net_timeout": "5"}
+    assert db_pending.removed("[mysqld]\nreplica_net_timeout = 5\n", in_force, in_force) == {}
