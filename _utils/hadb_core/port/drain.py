@@ -16,23 +16,23 @@ from hadb_core.effects.db_session import DbSession
 from hadb_core.errors import HadbError
 from hadb_core.port import gates, instance, sockets, tap
 from hadb_core.port.instance import Instance
-from hadb_core.port.session import OK_PACKETS, Session, Work
+from hadb_core.port.session import OK_PACKETS, Session
+from hadb_core.port.work import PING, ROLLBACK, Questions, Work
 
 LONGEST = 2.0
 """Seconds. A client whose SYNs are dropped sends the last one after 7; by then the VIP has to have moved."""
-# A client that has been quiet for less may be between its ping and its first statement, unless that ping was dropped.
-_QUIET = 0.5  # s
+# Seconds of quiet after which a session without work is closed, unless its ping was dropped. After a ping that has
+# passed, a client has just got its connection, and after a ROLLBACK it has most likely given it back.
+_QUIET, _AFTER_PING, _AFTER_ROLLBACK = 0.5, LONGEST, 0.1
 # InnoDB renews INNODB_TRX only when nobody has read it for 0.1 s.
 _BETWEEN_READS = 0.11  # s
 _UNTIL_NEXT_READ = 0.25  # s at most, while some session is still active
 _POLL = 0.01  # s between two looks at the sockets; the kernel signals no dropped packet
-# Never a statement's text: it may hold a password. InnoDB's times are in the system's zone. What a standby
-# applies it takes up again after the move.
-_BUSY = """SET time_zone = 'SYSTEM';
-SELECT ID, USER, HOST, COALESCE(trx_started, ''), COALESCE(TIMESTAMPDIFF(SECOND, trx_started, NOW()), TIME, 0)
- FROM information_schema.PROCESSLIST LEFT JOIN information_schema.INNODB_TRX ON trx_mysql_thread_id = ID
- WHERE (COMMAND <> 'Sleep' AND COMMAND NOT LIKE 'Binlog Dump%' OR trx_started IS NOT NULL) AND USER <> 'system user'"""
 _SURELY_OPEN = 2  # s; a younger transaction that was not watched may well end before the server does
+_UNSEEN = (
+    "{} idle session(s) that may have said BEGIN or held a lock: this server runs without performance_schema, or "
+    "without the plugin metadata_lock_info"
+)
 _NAMED = 5  # sessions in a message
 _MANY = 100  # sessions; to close more would lengthen the pause
 # Seconds: a fifth of the action's timeout, which ocf:hadb:address allows for it.
@@ -52,12 +52,14 @@ class Drain:
         self._ours, self._vips = ours, vips
         self._pid = instance.server() or instance.holder()
         self._server = DbSession(ours.socket)
+        self._questions: Questions | None = None
         self._read_at = -math.inf
         self._listeners: list[socket.socket] = []
         self._sessions: dict[object, Session] = {}
         self._known_sockets: set[str] = set()
         # Those of clients that come by the node's own address or the Unix socket, and so cannot be paused.
         self._other_transactions: list[Work] = []
+        self._closed_unseen = 0
         self._find_new()
 
     def log_in(self, seconds: float = 0) -> bool:
@@ -65,18 +67,19 @@ class Drain:
         usual = _LONGEST_LOGIN_AMONG_MANY if len(self._sessions) > _MANY else _LONGEST_LOGIN
         if self._has_server():
             with self._asking(seconds or usual):
-                return bool(self._server.rows("SELECT 1"))
+                self._questions = Questions(self._server)
+                return True
         return False
 
     def older_than(self, seconds: int) -> list[str]:
-        """Return in words the sessions whose transaction or statement has lasted so long."""
+        """Return in words the sessions whose transaction or statement has lasted so long, or that hold a lock idly."""
         with self._asking(_LONGEST_LOGIN_AMONG_MANY):
             self._read_work()
         at_vips = [one.work for one in self._sessions.values() if one.work]
         return [str(one) for one in (*at_vips, *self._other_transactions) if one.seconds >= seconds]
 
     def has_other_transactions(self) -> bool:
-        """Return whether the server's last answer had one that did not come by a VIP."""
+        """Return whether the server's last answer had one, or a lock, that did not come by a VIP."""
         return bool(self._other_transactions)
 
     def thin_out(self) -> None:
@@ -87,8 +90,8 @@ class Drain:
             staying, before = self._connected(), math.inf
             asked_at = self._read_work()
             for session in list(self._sessions.values()):
-                if not session.work and _is_quiet(session.quiet_for(), asked_at, _QUIET):
-                    self._close(session)
+                if not session.work and _is_quiet(session.quiet_for(), asked_at, _patience(session)):
+                    self._close_idle(session)
                     staying -= 1
             # Clients may open new ones.
             while (left := self._connected()) > staying + _MANY or left < before:
@@ -110,6 +113,8 @@ class Drain:
         self._find_new()
         others = [one for one in self._other_transactions if one.seconds >= _SURELY_OPEN]
         cut_off = named([*others, *sorted(self._sessions.values(), key=lambda one: not one.is_busy)])
+        if self._closed_unseen:
+            cut_off = " and ".join(filter(None, (cut_off, _UNSEEN.format(self._closed_unseen))))
         for session in list(self._sessions.values()):
             self._close(session)
         if cut_off:
@@ -150,12 +155,12 @@ class Drain:
             self._hear_answers()
             for session in list(self._sessions.values()):
                 quiet = session.quiet_for()
-                is_idle = not session.is_busy and _is_quiet(
-                    quiet, asked_at, 0 if session in held_up else _QUIET
-                )
-                if quiet == math.inf or is_idle:
+                if quiet == math.inf:
                     self._close(session)
-                elif session.is_busy and session in held_up and session.drops_select:
+                elif not session.is_busy:
+                    if _is_quiet(quiet, asked_at, 0 if session in held_up else _patience(session)):
+                        self._close_idle(session)
+                elif session in held_up and session.drops_select:
                     # That `SELECT 1` is part of a transaction, which gets back the time until it is sent again.
                     session.let_select_through()
                     end = max(end, deadline + 2 * quiet + _FIRST_RETRANSMISSION)
@@ -175,7 +180,7 @@ class Drain:
             session.drop_pings()
         while time.monotonic() < due:
             self._hear_answers()
-            if all(one.is_held_up() or one.quiet_for() >= _QUIET for one in self._sessions.values()):
+            if all(one.is_held_up() or one.quiet_for() >= _AFTER_ROLLBACK for one in self._sessions.values()):
                 return
             time.sleep(_POLL)
 
@@ -188,21 +193,15 @@ class Drain:
         """Tell each session what the server does for it, and return when that was asked."""
         time.sleep(max(0, self._read_at + _BETWEEN_READS - time.monotonic()))
         asked_at = time.monotonic()
-        rows = self._server.rows(_BUSY)
+        self._questions = self._questions or Questions(self._server)
+        by_port, last = self._questions.ask(self._server)
         self._read_at = time.monotonic()
-        # The server may give a client's name instead of its address. Two clients with one port count as one, so the
-        # drain waits for the work of both.
-        by_port = {
-            _client_port(host) or f"socket {number}": Work(
-                f"session {number} of {user}@{host}", began, int(seconds)
-            )
-            for number, user, host, began, seconds in rows
-        }
-        for session in self._sessions.values():
-            session.note(by_port.get(str(session.client_port)), asked_at)
-        ports = {str(session.client_port) for session in self._sessions.values()}
+        ports = {session: str(session.client_port) for session in self._sessions.values()}
+        for session, port in ports.items():
+            session.note(by_port.get(port), last.get(port, ""), asked_at)
+        at_vips = set(ports.values())
         self._other_transactions = [
-            work for port, work in by_port.items() if work.began and port not in ports
+            work for port, work in by_port.items() if work.identity and port not in at_vips
         ]
         return asked_at
 
@@ -219,6 +218,10 @@ class Drain:
                     session = Session(one)
                     self._sessions[session.ends] = session
             self._known_sockets.add(name)
+
+    def _close_idle(self, session: Session) -> None:
+        self._closed_unseen += bool(self._questions and self._questions.is_blind)
+        self._close(session)
 
     def _close(self, session: Session) -> None:
         session.close()
@@ -255,8 +258,8 @@ def exit_at_signals() -> None:
         signal.signal(number, lambda *_: sys.exit("the drain was interrupted"))
 
 
-def _client_port(host: str) -> str:
-    return host.rpartition(":")[2] if ":" in host else ""
+def _patience(session: Session) -> float:
+    return {PING: _AFTER_PING, ROLLBACK: _AFTER_ROLLBACK}.get(session.last, _QUIET)
 
 
 def _is_quiet(quiet_for: float, asked_at: float, at_least: float) -> bool:

@@ -52,7 +52,7 @@ def give(run_all: RunAll, order: Order) -> None:
 
 
 def drain_and_give(run_all: RunAll, order: Order) -> None:
-    """Give an order when this node's server has no transaction left.
+    """Give an order when this node's server has no transaction or lock left.
 
     Raises Refused where that moment does not come, unless the order is forced.
     """
@@ -69,7 +69,7 @@ def drain_and_give(run_all: RunAll, order: Order) -> None:
         raise CommandFailed(python, 1, err=done.err)
     elif (outcome := _Outcome(*json.loads(done.out))).unfinished:
         raise Refused(
-            f"a transaction was still open after {TRIES} tries, so nothing was moved: {outcome.unfinished}",
+            f"a transaction or a lock was still open after {TRIES} tries, so nothing was moved: {outcome.unfinished}",
             "wait for it, or `KILL` it on the active node; or `salt-run hadb.switchover force=True` cuts it off",
         )
     elif outcome.code:

@@ -9,9 +9,9 @@ from __future__ import annotations
 import contextlib
 import socket
 import struct
-from typing import NamedTuple
 
 from hadb_core.port import bpf, sockets, tap
+from hadb_core.port.work import Work
 
 _PAYLOAD_LENGTH = (*bpf.SKIP_TCP_HEADER, (bpf.LOAD_LENGTH, 0, 0, 0), (bpf.SUBTRACT_X, 0, 0, 0))
 # A ping is known by its length, also inside TLS.
@@ -56,26 +56,17 @@ _SO_MEMINFO, _DROPS = 55, struct.Struct("32xI")
 _LONG = 1.1  # s
 
 
-class Work(NamedTuple):
-    """What the server does for a session. ``began`` is empty for a statement outside a transaction."""
-
-    name: str
-    began: str
-    seconds: int
-
-    def __str__(self) -> str:
-        return f"{self.name} ({self.seconds} s)"
-
-
 class Session:
     """A copy of the server's socket. Raises OSError where the client has left.
 
     has_begun
-        Whether the last OK said that a transaction is open; InnoDB knows of one only from its first table on.
+        Whether the last OK said that a transaction is open. That tells it where the server's performance schema is off.
+    last
+        Its last command, where the server has said that it was a pool's: ``PING`` or ``ROLLBACK``.
     drops_select
         Whether ``SELECT 1`` counts as a ping.
     has_long_transaction
-        Whether one and the same transaction was seen for more than a second.
+        Whether one and the same transaction, or a lock, was seen for more than a second.
     """
 
     def __init__(self, connection: socket.socket) -> None:
@@ -85,6 +76,7 @@ class Session:
         self.has_begun = self.drops_select = self._needs_select = False
         self._drops_before: int | None = None
         self.work: Work | None = None
+        self.last = ""
         self.has_long_transaction = False
         self._first_seen: dict[str, float] = {}
         self._reads = self._idle_reads = 0
@@ -96,7 +88,7 @@ class Session:
 
     @property
     def is_busy(self) -> bool:
-        """Whether it had a statement or a transaction when that was last known."""
+        """Whether it had a statement, a transaction or a lock when that was last known."""
         return self.has_begun or bool(self.work)
 
     @property
@@ -104,16 +96,17 @@ class Session:
         """Whether it was seen to begin new work again and again, without a check or a pause."""
         return len(self._first_seen) > 1 or self._idle_reads > self._reads * 2 / 3
 
-    def note(self, work: Work | None, asked_at: float) -> None:
+    def note(self, work: Work | None, last: str, asked_at: float) -> None:
         """Take what the server has said of it."""
-        self.work = work
+        self.work, self.last = work, last
         # While pings pass, a pool begins new work too.
         if self._drops_before is None:
             return
         self._reads += 1
         self._idle_reads += not work
-        if work and work.began:
-            self.has_long_transaction |= asked_at - self._first_seen.setdefault(work.began, asked_at) > _LONG
+        if work and work.identity:
+            first_seen = self._first_seen.setdefault(work.identity, asked_at)
+            self.has_long_transaction |= asked_at - first_seen > _LONG
 
     def drop_pings(self) -> None:
         """Let no ping through from now on."""
