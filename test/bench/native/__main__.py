@@ -5,22 +5,26 @@ from __future__ import annotations
 import argparse
 import json
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
 from scenario import debian, long_run
-from scenario.formula import released
+from scenario.cloud.events import ready
+from scenario.formula import pillars, released
 from scenario.lab import Lab
 from scenario.session import build, down, patient
 
 from bench import results
 from bench.against.report import TODAY
 from bench.against.sides import boot
-from bench.native import containers, report, switchovers
-from bench.native.report import CLOUD, EVENTS, GALERA, MYSQL, RELEASE, THROUGHPUT
-from bench.native.turns import WORKERS, Turns
+from bench.native import containers, cuts, report, switchovers
+from bench.native.loads import POOL, PRODUCTION, SMALL
+from bench.native.report import CLOUD, CUTS, EVENTS, GALERA, LARGE, MYSQL, RELEASE, THROUGHPUT
+from bench.native.turns import Turns
 from bench.peer import data, sysbench
-from bench.peer.cases import FAST, POWER, SWITCHOVER
+from bench.peer.cases import FAST, FROZEN, KILLED, POWER, SWITCHOVER
 from bench.peer.galera import Galera
 from bench.peer.ours import Ours
 from bench.peer.programs import Programs
@@ -28,10 +32,11 @@ from bench.stand import machine
 
 _DIRECTORY = results.NATIVE.parent
 _USUAL = (*(event.id for event in EVENTS), THROUGHPUT)
-_CASES = (*_USUAL, MYSQL, CLOUD)
+_CASES = (*_USUAL, LARGE, CUTS, MYSQL, CLOUD)
+_CUTS = 10
 # MySQL has no tables of sequences.
-_ROWS_OF_MYSQL = f"""SET cte_max_recursion_depth = {WORKERS.rows}; USE bench; INSERT INTO sbtest1
-WITH RECURSIVE seq (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM seq WHERE n < {WORKERS.rows})
+_ROWS_OF_MYSQL = f"""SET cte_max_recursion_depth = {SMALL.workers.rows}; USE bench; INSERT INTO sbtest1
+WITH RECURSIVE seq (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM seq WHERE n < {SMALL.workers.rows})
 SELECT n, 0, REPEAT('c', 119), REPEAT('p', 59) FROM seq;"""
 _say = partial(long_run.say, "bench")
 
@@ -42,6 +47,7 @@ class Bench:
     def __init__(self, commit: str, cases: list[str], rounds: int) -> None:
         self.found: dict[str, list[Any]] = {}
         self._cases, self._rounds, self._tell = cases, range(1, rounds + 1), long_run.progress()
+        self._half = self._rounds[: (rounds + 1) // 2]
         self._about = {RELEASE: commit} if commit else {}
         sides = {RELEASE: commit, TODAY: ""} if commit else {TODAY: ""}
         self._formulas = {side: containers.formula(_DIRECTORY / side, of) for side, of in sides.items()}
@@ -57,6 +63,8 @@ class Bench:
                     switchovers.under_the_cloud(lab, _DIRECTORY / CLOUD, 10 * len(self._rounds), self._tell)
             if set(self._cases) & set(_USUAL):
                 self._compare(lab)
+            if {LARGE, CUTS} & set(self._cases):
+                self._at_production_size(lab)
             if MYSQL in self._cases:
                 self._of_mysql()
         finally:
@@ -78,36 +86,52 @@ class Bench:
 
     def _compare(self, lab: Lab) -> None:
         """Give each side half of the rounds, then the other half in the opposite order."""
-        turns, programs = (
-            Turns(lab, _DIRECTORY, self._cases, self._note),
-            Programs(lab, "debian13", self._tell),
-        )
-        half = (len(self._rounds) + 1) // 2
+        turns = Turns(lab, _DIRECTORY, [one for one in EVENTS if one.id in self._cases], self._note)
+        programs = Programs(lab, "debian13", self._tell)
         first, second = (
-            [(side, some) for side in self._formulas] for some in (self._rounds[:half], self._rounds[half:])
+            [(side, some) for side in self._formulas]
+            for some in (self._half, self._rounds[len(self._half) :])
         )
         for side, rounds in (*first, (GALERA, self._rounds), *reversed(second)):
             if side == GALERA:
-                self._of_galera(lab, turns, programs)
+                with _instead_of_hadb(lab, programs) as galera:
+                    turns.of_galera(galera, self._rounds)
+                    if THROUGHPUT in self._cases:
+                        with galera.serving(FAST):
+                            turns.throughput(programs, galera.login, GALERA, self._rounds)
             elif rounds:
                 with released.in_place(self._formulas[side]):
                     boot(lab, side)
-                    # A power cut takes longest, and its target is not the release's.
-                    turns.of_hadb(side, rounds, but=POWER if side == RELEASE else None)
+                    turns.of_hadb(side, rounds, but=[FROZEN] if side == RELEASE else [])
                 if side == TODAY:
                     turns.of_floor(rounds)
                     if THROUGHPUT in self._cases:
                         turns.of_monitors(programs, side, rounds)
 
-    def _of_galera(self, lab: Lab, turns: Turns, programs: Programs) -> None:
-        ours, galera = Ours(lab), Galera(lab, programs, _DIRECTORY)
-        galera.install(ours.whole())
-        with ours.down(), galera.up():
-            galera.whole()
-            turns.of_galera(galera, self._rounds)
-            if THROUGHPUT in self._cases:
-                with galera.serving(FAST):
-                    turns.throughput(programs, galera.login, GALERA, self._rounds)
+    def _at_production_size(self, lab: Lab) -> None:
+        """The sides follow each other on the same data, with half as many rounds: a fill and a pool's load take long."""
+        turns, rounds = Turns(lab, _DIRECTORY, EVENTS, self._note, PRODUCTION), self._half
+        sides = list(self._formulas) if LARGE in self._cases else [TODAY]
+        for side in sides:
+            with released.in_place(self._formulas[side]):
+                if side == sides[0]:
+                    boot(lab, side)
+                with pillars.saying(lab, POOL):
+                    self._tell(f"{side}: hadb.orch with {POOL}")
+                    build(lab)
+                    # For the pool, and so that this side's agent has started the server.
+                    ready(lab)
+                    Ours(lab).switch_over()
+                    if side == sides[0]:
+                        self._tell(f"{PRODUCTION.workers.rows:,} rows")
+                        Ours(lab).sql(data.grown(sysbench.ROWS, PRODUCTION.workers.rows), data.FILL_SECONDS)
+                    if LARGE in self._cases:
+                        turns.of_hadb(side, rounds, but=[KILLED, POWER, FROZEN] if side == RELEASE else [])
+                    if CUTS in self._cases and side == TODAY:
+                        cuts.during_switchovers(lab, _DIRECTORY, _CUTS, self._tell)
+        if LARGE in self._cases:
+            with _instead_of_hadb(lab, Programs(lab, "debian13", self._tell)) as galera:
+                turns.of_galera(galera, rounds, but=[SWITCHOVER])
 
     def _of_mysql(self) -> None:
         self._tell("MySQL 8.4: hadb.orch")
@@ -117,12 +141,22 @@ class Bench:
             debian.offer_mysql(lab)
             build(lab)
             Ours(lab).sql(data.ACCOUNTS + data.TABLE + _ROWS_OF_MYSQL)
-            Turns(lab, _DIRECTORY, [SWITCHOVER.id], self._note).of_hadb(MYSQL, self._rounds)
+            Turns(lab, _DIRECTORY, [SWITCHOVER], self._note).of_hadb(MYSQL, self._rounds)
 
     def _note(self, key: str, figure: Any) -> None:
         self.found.setdefault(key, []).append(figure)
         results.NATIVE.write_text(json.dumps({"about": self._about, "found": self.found}), encoding="utf-8")
         self._tell(f"{key}: {figure}")
+
+
+@contextmanager
+def _instead_of_hadb(lab: Lab, programs: Programs) -> Iterator[Galera]:
+    """Let Galera have the nodes, with a copy of the data."""
+    ours, galera = Ours(lab), Galera(lab, programs, _DIRECTORY)
+    galera.install(ours.whole())
+    with ours.down(), galera.up():
+        galera.whole()
+        yield galera
 
 
 def main(words: list[str]) -> int:
@@ -132,7 +166,7 @@ def main(words: list[str]) -> int:
     parser.add_argument(
         "--rounds", type=int, default=10, metavar="N", help=f"of each case (10); of {CLOUD}, tens"
     )
-    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join(_CASES)} (the first four)")
+    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join(_CASES)} (the first five)")
     chosen = parser.parse_args(words)
     cases = [case for case in map(str.strip, chosen.cases.split(",")) if case not in ("", "native")]
     if unknown := set(cases) - set(_CASES):

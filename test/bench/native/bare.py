@@ -37,7 +37,7 @@ class Bare:
     """The database of a cluster that keeps out of it."""
 
     def __init__(self, lab: Lab, active: str) -> None:
-        self._lab, self._active, self._target = lab, active, lab.peer(active)
+        self._lab, self.active, self._target = lab, active, lab.peer(active)
         argv = lab.ask(active, f"cat /proc/$(cat {lab.database['pid_file']})/cmdline").stdout
         self._words = {
             **lab.storage,
@@ -51,22 +51,22 @@ class Bare:
     def unmanaged(self) -> Iterator[None]:
         """Let :meth:`move` be called. Afterwards Pacemaker finds the database stopped, and starts it."""
         with Ours(self._lab).unwatched():
-            self._lab.ask(self._active, _DISMISS.format(**self._words, holder_file=HOLDER_FILE))
+            self._lab.ask(self.active, _DISMISS.format(**self._words, holder_file=HOLDER_FILE))
             yield
-            self._lab.ask(self._active, _LEAVE.format(**self._words), timeout=_SECONDS)
+            self._lab.ask(self.active, _LEAVE.format(**self._words), timeout=_SECONDS)
             self._lab.ask(self._target, "crm_resource --refresh && crm_resource --wait", timeout=_SECONDS)
 
     def move(self, offsets: Mapping[str, float]) -> list[Span]:
         """Move it and return the steps; ``offsets`` are those of the nodes' clocks."""
         spans = []
         for node, script, steps in (
-            (self._active, _LEAVE, (STOP, VOLUME)),
+            (self.active, _LEAVE, (STOP, VOLUME)),
             (self._target, _ARRIVE, (VOLUME, START)),
         ):
             said = self._lab.ask(
-                node, script.format(**self._words, owner=self._active, node=node), timeout=_SECONDS
+                node, script.format(**self._words, owner=self.active, node=node), timeout=_SECONDS
             )
             edges = [float(line) + offsets[node] for line in said.stdout.split()]
             spans += [Span(step, *ends) for step, ends in zip(steps, pairwise(edges), strict=True)]
-        self._active, self._target = self._target, self._active
+        self.active, self._target = self._target, self.active
         return spans

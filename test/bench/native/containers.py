@@ -16,6 +16,7 @@ from hadblab import ssh, up
 
 _HERE = Path(__file__).parent
 _STAND_INS = "/usr/local/lib/stand-in"
+_LUN_MIB = 14 << 10  # for the production size; what is not written takes no space
 WITHOUT_A_SAN = {"hadb:storage:multipath:manage": False, "hadb:storage:lvm:manage": False}
 _CHECK_OF_LUNS = re.compile(r'^.*(topics=\["luns"\]|proof="volume").*\n|"luns", ', re.MULTILINE)
 
@@ -38,7 +39,7 @@ def described(directory: Path, more: pillars.More | None = None) -> Lab:
     """Write the topology, and the lab's pillar with ``more``; return that lab, which need not be up."""
     machines = stand.topology()
     physical, logical, *_ = machines["luns"]
-    machines["luns"] = [physical, logical | {"size_mib": physical["size_mib"]}]
+    machines["luns"] = [one | {"size_mib": _LUN_MIB} for one in (physical, logical)]
     # Long enough that a node's boot does not share the cores with the failover.
     machines["bmc"]["firmware_seconds"] = 6.0
     for node in machines["nodes"].values():

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Collection, Sequence
+from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -18,50 +17,57 @@ from bench.acts import hurry
 from bench.against import run, steps
 from bench.clocks import calibrate
 from bench.native.bare import Bare
-from bench.native.report import EVENTS, FLOOR, GALERA, MEMORY, THROUGHPUT, UNWATCHED
+from bench.native.loads import SMALL, Clients, Load
+from bench.native.report import BACK, FLOOR, GALERA, MEMORY, THROUGHPUT, UNWATCHED
 from bench.peer import strike, sysbench
-from bench.peer.cases import BOUND, FAST, KILLED, POWER, SWITCHOVER, Fault
+from bench.peer.cases import FAST, FROZEN, KILLED, POWER, SWITCHOVER, Fault
 from bench.peer.clients import Login
-from bench.peer.crowd import Crowd, Size
 from bench.peer.galera import Galera
 from bench.peer.ours import Ours
 from bench.peer.programs import Programs
+from hadblab import power
+from hadblab.run import run as run_command
 
-WORKERS = Size(clients=20, rows=100_000, pace=(0.03, 0.1))
-_WARM = 1.0  # s of load before an event
 _THREADS, _SYSBENCH_WARM, _SYSBENCH_MEASURED = 8, 2, 5  # the last two in s
 _PSS = """cd /proc; for pid in $(systemctl show --property=MainPID --value hadb-monitor) $(pgrep -x hadb-port); do
 grep ^Pss: $pid/smaps_rollup; done"""
 
 
 class Turns:
-    """Measures those of the events that are among ``cases``, and gives ``note`` each figure by ``CASE/SIDE``."""
+    """Measures some events at one size, and gives ``note`` each figure by ``CASE/SIDE``."""
 
     def __init__(
-        self, lab: Lab, directory: Path, cases: Collection[str], note: Callable[[str, Any], None]
+        self,
+        lab: Lab,
+        directory: Path,
+        events: Sequence[Fault],
+        note: Callable[[str, Any], None],
+        load: Load = SMALL,
     ) -> None:
-        self._lab, self._directory, self._note = lab, directory, note
-        self._events = [event for event in EVENTS if event.id in cases]
+        self._lab, self._directory, self._events, self._load = lab, directory, events, load
+        self._note = lambda key, figure: note(load.prefix + key, figure)
         self._ours = Ours(lab)
 
-    def of_hadb(self, side: str, rounds: range, but: Fault | None = None) -> None:
+    def of_hadb(self, side: str, rounds: range, but: Collection[Fault] = ()) -> None:
         """Measure the release that the containers have."""
         lab = self._lab
         ready(lab)
-        with self._crowd(self._ours.login, side) as crowd:
-            for event in (one for one in self._events if one is not but):
+        with self._clients(self._ours.login, side) as clients:
+            for event in (one for one in self._events if one not in but):
                 for number in rounds:
                     active, offsets = ready(lab), calibrate(lab)
                     if event is SWITCHOVER:
                         kibibytes = map(int, lab.ask(active, _PSS).stdout.split()[1::3])
                         self._note(f"{MEMORY}/{side}", round(sum(kibibytes) / 1024, 1))
-                    began = _when_warm(crowd)
-                    strike.act(lab, self._ours, event, active)
-                    gap = run.longest_wait(crowd, began)
-                    if event is POWER:
+                    began = clients.wait_warm(active)
+                    self._strike(self._ours, event, active)
+                    gap = run.longest_wait(clients.workers, began)
+                    if event is SWITCHOVER and self._load is not SMALL:
+                        self._note(f"{BACK}/{side}", clients.recovery(began, gap.start))
+                    if event in (POWER, FROZEN):
                         del offsets[active]
-                    log = self._directory / f"{number}-{event.id}-{side}"
-                    self._outage(event, side, crowd, gap, run.actions_of(lab, offsets, began, gap, log))
+                    log = self._directory / f"{self._load.prefix}{number}-{event.id}-{side}".replace(" ", "-")
+                    self._outage(event, side, clients, gap, run.actions_of(lab, offsets, began, gap, log))
                     if event is KILLED:
                         forget(lab, active)
                     self._power_on(event, active)
@@ -71,26 +77,28 @@ class Turns:
         if SWITCHOVER not in self._events:
             return
         bare = Bare(self._lab, ready(self._lab))
-        with bare.unmanaged(), self._crowd(self._ours.login, FLOOR) as crowd:
+        with bare.unmanaged(), self._clients(self._ours.login, FLOOR) as clients:
             for _ in rounds:
-                offsets, began = calibrate(self._lab), _when_warm(crowd)
+                offsets, began = calibrate(self._lab), clients.wait_warm(bare.active)
                 actions = bare.move(offsets)
-                self._outage(SWITCHOVER, FLOOR, crowd, run.longest_wait(crowd, began), actions)
+                self._outage(SWITCHOVER, FLOOR, clients, run.longest_wait(clients.workers, began), actions)
 
-    def of_galera(self, galera: Galera, rounds: range) -> None:
+    def of_galera(self, galera: Galera, rounds: range, but: Collection[Fault] = ()) -> None:
         """Measure Galera, which is up, with fast checks."""
         with ExitStack() as proxy:
             proxy.enter_context(galera.serving(FAST))
-            with self._crowd(galera.login, GALERA) as crowd:
-                for event in self._events:
+            with self._clients(galera.login, GALERA) as clients:
+                for event in (one for one in self._events if one not in but):
                     for _ in rounds:
                         writer = galera.whole()
                         # Else the pools would stay with the server that the last event left them.
                         proxy.close()
                         proxy.enter_context(galera.serving(FAST))
-                        began = _when_warm(crowd)
-                        strike.act(self._lab, galera, event, writer)
-                        self._outage(event, GALERA, crowd, run.longest_wait(crowd, began), [])
+                        began = clients.wait_warm(writer)
+                        self._strike(galera, event, writer)
+                        self._outage(event, GALERA, clients, run.longest_wait(clients.workers, began), [])
+                        if event is FROZEN:
+                            self._lab.verb("power", writer, "off")
                         self._power_on(event, writer)
                 galera.whole()
 
@@ -110,27 +118,21 @@ class Turns:
             rate = sysbench.throughput(programs, login, _THREADS, _SYSBENCH_WARM, _SYSBENCH_MEASURED)
             self._note(f"{THROUGHPUT}/{side}", rate)
 
-    @contextmanager
-    def _crowd(self, login: Login, side: str) -> Iterator[Crowd]:
-        crowd = Crowd(self._lab, login, WORKERS, self._directory / f"clients-{side}.jsonl")
-        with crowd.working():
-            _when_warm(crowd)
-            yield crowd
-        assert not (lost := crowd.lost()), f"{side}: {lost} commits were lost"
+    def _clients(self, login: Login, side: str) -> AbstractContextManager[Clients]:
+        return Clients(self._lab, login, self._load, self._directory / f"clients-{side}.jsonl").working()
 
-    def _outage(self, event: Fault, side: str, crowd: Crowd, gap: Gap, actions: Sequence[Span]) -> None:
-        failed = sum(bool(one.error) for one in crowd.attempts() if one.ended > gap.start - _WARM / 2)
+    def _strike(self, side: Ours | Galera, event: Fault, node: str) -> None:
+        if event is FROZEN:
+            # This machine's kernel would go on answering for a frozen container.
+            run_command(power.load(str(self._lab.run.root), node)[0].unplug)
+        strike.act(self._lab, side, event, node)
+
+    def _outage(self, event: Fault, side: str, clients: Clients, gap: Gap, actions: Sequence[Span]) -> None:
         parts = steps.of_outage(gap, actions, is_planned=event is SWITCHOVER and side != FLOOR)
-        figures = {"outage": round(gap.seconds, 2), "failed": failed, "steps": parts if actions else {}}
-        self._note(f"{event.id}/{side}", figures)
+        figures = {"outage": round(gap.seconds, 2), "failed": clients.failed(gap.start)}
+        self._note(f"{event.id}/{side}", {**figures, "steps": parts if actions else {}})
 
     def _power_on(self, event: Fault, node: str) -> None:
-        if event is POWER:
+        if event in (POWER, FROZEN):
             self._lab.verb("power", node, "on")
             hurry(self._lab)
-
-
-def _when_warm(crowd: Crowd) -> float:
-    assert crowd.served(time.monotonic(), BOUND), "the clients are not served"
-    time.sleep(_WARM)
-    return time.monotonic()

@@ -1,7 +1,7 @@
 """Clients as OpenStack's services are: each with a pool of oslo.db with its defaults, one transaction after the other.
 
 Run inside the lab's network as ``clients.py work LOG`` or ``clients.py read``, with
-``{login, table, clients, rows, pace}`` on standard input. Each transaction is a line of the log: see :class:`Attempt`.
+``{login, table, clients, rows, pace, changes}`` on standard input. Each transaction is a line of the log: see :class:`Attempt`.
 """
 
 from __future__ import annotations
@@ -44,14 +44,22 @@ class Attempt(NamedTuple):
 
 
 def work(
-    client: int, engine: Any, table: str, rows: int, log: TextIO, pace: Sequence[float] = (0, 0)
+    client: int,
+    engine: Any,
+    table: str,
+    rows: int,
+    log: TextIO,
+    pace: Sequence[float] = (0, 0),
+    changes: int = 1,
 ) -> None:
-    """Read some rows, change one, and add a numbered one by which a lost commit shows."""
+    """Read some rows, change others, and add a numbered one by which a lost commit shows."""
     dice, (computing, resting) = random.Random(client), pace
 
     def row() -> int:
         return dice.randint(1, int(rows * _HOT_ROWS) if dice.random() < _HOT_SHARE else rows)
 
+    # Not all at the same moment.
+    time.sleep(dice.uniform(0, resting))
     for number in itertools.count():
         began, committed, error, stage = time.monotonic(), 0.0, "", CONNECT
         try:
@@ -59,7 +67,8 @@ def work(
                 stage = ""
                 for _ in range(_READS):
                     connection.exec_driver_sql(f"SELECT c FROM sbtest1 WHERE id = {row()}").all()
-                connection.exec_driver_sql(f"UPDATE sbtest1 SET pad = '{began}' WHERE id = {row()}")
+                changed = ", ".join(str(row()) for _ in range(changes))
+                connection.exec_driver_sql(f"UPDATE sbtest1 SET pad = '{began}' WHERE id IN ({changed})")
                 connection.exec_driver_sql(f"INSERT INTO {table} VALUES ({client}, {number})")
                 time.sleep(computing)
                 connection.commit()
@@ -93,7 +102,8 @@ def main(argv: list[str]) -> None:
     log = Path(argv[1]).open("w", buffering=1, encoding="utf-8")  # noqa: SIM115 - the threads outlive this function
     engines = [_engine(login) for _ in range(given["clients"])]
     for client, engine in enumerate(engines):
-        threading.Thread(target=work, args=(client, engine, table, given["rows"], log, given["pace"])).start()
+        how = given["rows"], log, given["pace"], given["changes"]
+        threading.Thread(target=work, args=(client, engine, table, *how)).start()
 
 
 if __name__ == "__main__":

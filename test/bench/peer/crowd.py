@@ -21,11 +21,18 @@ _READ_SECONDS = 120.0
 
 
 class Size(NamedTuple):
-    """How many clients work on how many rows; the seconds that each computes before its commit, and rests after it."""
+    """How many clients work on how many rows.
+
+    pace
+        The seconds that each computes before its commit, and rests after it.
+    changes
+        The rows that a transaction updates.
+    """
 
     clients: int = 32
     rows: int = sysbench.ROWS
     pace: tuple[float, float] = (0, 0)
+    changes: int = 1
 
 
 TEN_TIMES = Size(10 * Size().clients, 10 * Size().rows)

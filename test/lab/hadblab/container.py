@@ -10,8 +10,8 @@ from hadblab.rundir import Record, RunDir
 from hadblab.topology import Node
 from hadblab.uml import FIRMWARE, seed
 
-# Beside what has been written into it, an overlay is holes.
-OVERLAY_GIB = 4
+# Beside what has been written into it, an overlay is holes. The bench's Galera keeps its data there.
+OVERLAY_GIB = 16
 _START = Path(__file__).resolve().parent.parent / "container" / "start"
 # Corosync locks its memory, and the drain copies the server's sockets.
 _OF_A_NODE = ("--capability=CAP_IPC_LOCK", "--system-call-filter=pidfd_getfd")
