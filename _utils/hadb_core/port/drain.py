@@ -23,7 +23,7 @@ LONGEST = 2.0
 """Seconds. A client whose SYNs are dropped sends the last one after 7; by then the VIP has to have moved."""
 # Seconds of quiet after which a session without work is closed, unless its ping was dropped. After a ping that has
 # passed, a client has just got its connection, and after a ROLLBACK it has most likely given it back.
-_QUIET, _AFTER_PING, _AFTER_ROLLBACK = 0.5, LONGEST, 0.1
+_QUIET, _AFTER_PING, _AFTER_ROLLBACK = 0.5, LONGEST, 0.05
 # InnoDB renews INNODB_TRX only when nobody has read it for 0.1 s.
 _BETWEEN_READS = 0.11  # s
 _UNTIL_NEXT_READ = 0.25  # s at most, while some session is still active
@@ -101,6 +101,8 @@ class Drain:
     @contextlib.contextmanager
     def paused(self, *, is_last_try: bool = True) -> Iterator[list[str]]:
         """Keep new work out until the context ends. Gives in words the sessions that have not finished in time."""
+        # While clients still work.
+        self._wait_for_fresh_answer()
         try:
             with gates.closed(self._listeners, self._vips):
                 yield self._wait_for_transactions(is_last_try) if self._has_server() else []
@@ -191,7 +193,7 @@ class Drain:
 
     def _read_work(self) -> float:
         """Tell each session what the server does for it, and return when that was asked."""
-        time.sleep(max(0, self._read_at + _BETWEEN_READS - time.monotonic()))
+        self._wait_for_fresh_answer()
         asked_at = time.monotonic()
         self._questions = self._questions or Questions(self._server)
         by_port, last = self._questions.ask(self._server)
@@ -204,6 +206,9 @@ class Drain:
             work for port, work in by_port.items() if work.identity and port not in at_vips
         ]
         return asked_at
+
+    def _wait_for_fresh_answer(self) -> None:
+        time.sleep(max(0, self._read_at + _BETWEEN_READS - time.monotonic()))
 
     def _connected(self) -> int:
         return int(self._server.rows("SHOW GLOBAL STATUS LIKE 'Threads_connected'")[0][1])

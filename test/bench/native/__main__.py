@@ -35,8 +35,8 @@ _USUAL = (*(event.id for event in EVENTS), THROUGHPUT)
 _CASES = (*_USUAL, LARGE, CUTS, MYSQL, CLOUD)
 _CUTS = 10
 # MySQL has no tables of sequences.
-_ROWS_OF_MYSQL = f"""SET cte_max_recursion_depth = {SMALL.workers.rows}; USE bench; INSERT INTO sbtest1
-WITH RECURSIVE seq (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM seq WHERE n < {SMALL.workers.rows})
+_ROWS_OF_MYSQL = f"""SET cte_max_recursion_depth = {SMALL.size.rows}; USE bench; INSERT INTO sbtest1
+WITH RECURSIVE seq (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM seq WHERE n < {SMALL.size.rows})
 SELECT n, 0, REPEAT('c', 119), REPEAT('p', 59) FROM seq;"""
 _say = partial(long_run.say, "bench")
 
@@ -123,8 +123,8 @@ class Bench:
                     ready(lab)
                     Ours(lab).switch_over()
                     if side == sides[0]:
-                        self._tell(f"{PRODUCTION.workers.rows:,} rows")
-                        Ours(lab).sql(data.grown(sysbench.ROWS, PRODUCTION.workers.rows), data.FILL_SECONDS)
+                        self._tell(f"{PRODUCTION.size.rows:,} rows")
+                        Ours(lab).sql(data.grown(sysbench.ROWS, PRODUCTION.size.rows), data.FILL_SECONDS)
                     if LARGE in self._cases:
                         turns.of_hadb(side, rounds, but=[KILLED, POWER, FROZEN] if side == RELEASE else [])
                     if CUTS in self._cases and side == TODAY:

@@ -30,7 +30,7 @@ def during_switchovers(lab: Lab, directory: Path, times: int, tell: Callable[[st
     dice, gate = random.Random(_SEED), _GATE.format(seconds=BOUND, gate=gate_file(lab.vip["address"]))
     ready(lab)
     with (
-        Clients(lab, Ours(lab).login, PRODUCTION, directory / "clients-cuts.jsonl").working() as clients,
+        Clients(lab, Ours(lab).login, PRODUCTION, directory / "clients-cuts.jsonl").counted() as clients,
         ThreadPoolExecutor() as beside,
     ):
         for number in range(1, times + 1):
@@ -43,7 +43,7 @@ def during_switchovers(lab: Lab, directory: Path, times: int, tell: Callable[[st
                 lab.ask(active, gate, timeout=2 * BOUND)
             time.sleep(seconds)
             lab.verb("power", victim, "off")
-            pause = run.longest_wait(clients.workers, began).seconds
+            pause = run.longest_wait(clients, began).seconds
             lab.verb("power", victim, "on")
             hurry(lab)
             said = command.result()
@@ -53,4 +53,4 @@ def during_switchovers(lab: Lab, directory: Path, times: int, tell: Callable[[st
             )
             forget(lab, lab.peer(victim))
             lab.wait_minions()
-        tell(f"{clients.committed():,} acknowledged commits")
+        tell(f"{sum(not one.error for one in clients.attempts()):,} acknowledged commits")

@@ -29,6 +29,7 @@ from hadblab import power
 from hadblab.run import run as run_command
 
 _THREADS, _SYSBENCH_WARM, _SYSBENCH_MEASURED = 8, 2, 5  # the last two in s
+_AROUND = 0.5  # s before a pause from which a failed transaction counts as its own
 _PSS = """cd /proc; for pid in $(systemctl show --property=MainPID --value hadb-monitor) $(pgrep -x hadb-port); do
 grep ^Pss: $pid/smaps_rollup; done"""
 
@@ -61,7 +62,7 @@ class Turns:
                         self._note(f"{MEMORY}/{side}", round(sum(kibibytes) / 1024, 1))
                     began = clients.wait_warm(active)
                     self._strike(self._ours, event, active)
-                    gap = run.longest_wait(clients.workers, began)
+                    gap = run.longest_wait(clients, began)
                     if event is SWITCHOVER and self._load is not SMALL:
                         self._note(f"{BACK}/{side}", clients.recovery(began, gap.start))
                     if event in (POWER, FROZEN):
@@ -81,7 +82,7 @@ class Turns:
             for _ in rounds:
                 offsets, began = calibrate(self._lab), clients.wait_warm(bare.active)
                 actions = bare.move(offsets)
-                self._outage(SWITCHOVER, FLOOR, clients, run.longest_wait(clients.workers, began), actions)
+                self._outage(SWITCHOVER, FLOOR, clients, run.longest_wait(clients, began), actions)
 
     def of_galera(self, galera: Galera, rounds: range, but: Collection[Fault] = ()) -> None:
         """Measure Galera, which is up, with fast checks."""
@@ -96,7 +97,7 @@ class Turns:
                         proxy.enter_context(galera.serving(FAST))
                         began = clients.wait_warm(writer)
                         self._strike(galera, event, writer)
-                        self._outage(event, GALERA, clients, run.longest_wait(clients.workers, began), [])
+                        self._outage(event, GALERA, clients, run.longest_wait(clients, began), [])
                         if event is FROZEN:
                             self._lab.verb("power", writer, "off")
                         self._power_on(event, writer)
@@ -119,7 +120,7 @@ class Turns:
             self._note(f"{THROUGHPUT}/{side}", rate)
 
     def _clients(self, login: Login, side: str) -> AbstractContextManager[Clients]:
-        return Clients(self._lab, login, self._load, self._directory / f"clients-{side}.jsonl").working()
+        return Clients(self._lab, login, self._load, self._directory / f"clients-{side}.jsonl").counted()
 
     def _strike(self, side: Ours | Galera, event: Fault, node: str) -> None:
         if event is FROZEN:
@@ -129,8 +130,9 @@ class Turns:
 
     def _outage(self, event: Fault, side: str, clients: Clients, gap: Gap, actions: Sequence[Span]) -> None:
         parts = steps.of_outage(gap, actions, is_planned=event is SWITCHOVER and side != FLOOR)
-        figures = {"outage": round(gap.seconds, 2), "failed": clients.failed(gap.start)}
-        self._note(f"{event.id}/{side}", {**figures, "steps": parts if actions else {}})
+        failed = sum(bool(one.error) for one in clients.attempts() if one.ended > gap.start - _AROUND)
+        figures = {"outage": round(gap.seconds, 2), "failed": failed, "steps": parts if actions else {}}
+        self._note(f"{event.id}/{side}", figures)
 
     def _power_on(self, event: Fault, node: str) -> None:
         if event in (POWER, FROZEN):

@@ -1,7 +1,7 @@
 """Clients as OpenStack's services are: each with a pool of oslo.db with its defaults, one transaction after the other.
 
 Run inside the lab's network as ``clients.py work LOG`` or ``clients.py read``, with
-``{login, table, clients, rows, pace, changes}`` on standard input. Each transaction is a line of the log: see :class:`Attempt`.
+``{login, table, clients, rows, pace, changes, pooled}`` on standard input. Each transaction is a line of the log: see :class:`Attempt`.
 """
 
 from __future__ import annotations
@@ -58,8 +58,6 @@ def work(
     def row() -> int:
         return dice.randint(1, int(rows * _HOT_ROWS) if dice.random() < _HOT_SHARE else rows)
 
-    # Not all at the same moment.
-    time.sleep(dice.uniform(0, resting))
     for number in itertools.count():
         began, committed, error, stage = time.monotonic(), 0.0, "", CONNECT
         try:
@@ -80,12 +78,18 @@ def work(
         time.sleep(_AFTER_AN_ERROR if error else resting)
 
 
-def _engine(login: Login) -> Any:
+def _engine(login: Login, pooled: int = 0) -> Any:
     from oslo_db.sqlalchemy import enginefacade
 
     context = enginefacade.transaction_context()
     context.configure(connection=f"mysql+pymysql://{login.user}@{login.host}/{login.database}")
-    return context.writer.get_engine()
+    if pooled:
+        context.configure(max_pool_size=pooled)
+    engine = context.writer.get_engine()
+    # From then on the pool hands them out in turn.
+    for connection in [engine.connect() for _ in range(pooled)]:
+        connection.close()
+    return engine
 
 
 def main(argv: list[str]) -> None:
@@ -100,7 +104,7 @@ def main(argv: list[str]) -> None:
             return
         connection.exec_driver_sql(f"CREATE TABLE {table} (client INT, n INT, PRIMARY KEY (client, n))")
     log = Path(argv[1]).open("w", buffering=1, encoding="utf-8")  # noqa: SIM115 - the threads outlive this function
-    engines = [_engine(login) for _ in range(given["clients"])]
+    engines = [_engine(login, given["pooled"]) for _ in range(given["clients"])]
     for client, engine in enumerate(engines):
         how = given["rows"], log, given["pace"], given["changes"]
         threading.Thread(target=work, args=(client, engine, table, *how)).start()

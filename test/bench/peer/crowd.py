@@ -27,12 +27,15 @@ class Size(NamedTuple):
         The seconds that each computes before its commit, and rests after it.
     changes
         The rows that a transaction updates.
+    pooled
+        The connections that each keeps open, if more than it needs.
     """
 
     clients: int = 32
     rows: int = sysbench.ROWS
     pace: tuple[float, float] = (0, 0)
     changes: int = 1
+    pooled: int = 0
 
 
 TEN_TIMES = Size(10 * Size().clients, 10 * Size().rows)
