@@ -180,10 +180,6 @@ BENCH = $(if $(findstring native,$(CASES)),bench.native $(AGAINST),$(if $(AGAINS
 bench: setup $(if $(filter bench,$(BENCH))$(findstring cloud,$(CASES)),$(NOVA)/.ready) ## hadb beside Galera behind HAProxy, in a lab of its own; three hours. CASES=all or a,b of formula, told, backup, peer, calm; ROUNDS=n MINUTES=m RESUME=1. AGAINST=commit: beside that release instead; 90 minutes. CASES=native: in containers, at this machine's speed
 	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m $(BENCH) $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(CASES),--cases $(CASES)) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(RESUME),--resume)
 
-large: setup ## the pause with a buffer pool of gigabytes, on this machine and in a lab, into the manual; 16 GB of memory, an hour
-	$(IMPORTS) $(PY) -m bench.large.native
-	$(IMPORTS) DISTRO=$(DISTRO) SALT=$(SALT) $(PY) -m bench.large.cluster
-
 pairs: venv ## what many pairs cost one master, into test/results; no lab. PAIRS=n
 	$(IMPORTS) $(PY) -m bench.pairs $(PAIRS)
 

@@ -61,7 +61,7 @@ database:
     innodb_buffer_pool_size: 128M
     innodb_log_file_size: 96M
     innodb_max_dirty_pages_pct_lwm: 1  # MariaDB keeps what it changed in memory otherwise, and a takeover has to do it all again
-    innodb_buffer_pool_dump_pct: 100   # hadb-monitor saves the list of hot pages; a failover loads them again
+    innodb_buffer_pool_dump_pct: 25    # the hottest pages, which a start loads again; clients read more slowly meanwhile
   presets: [openstack_nova]
   databases: {}
   accounts: {}

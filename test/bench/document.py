@@ -13,7 +13,6 @@ from bench.cases import PARTS, PEER
 from bench.native import report
 
 PAGE = Path(__file__).resolve().parents[2] / "test/results/performance.md"
-MANUAL = PAGE.parents[2] / "docs/performance.md"
 POWER_CUT = "power-cut.svg"
 
 

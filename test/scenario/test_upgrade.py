@@ -159,8 +159,8 @@ def _upgrade(stage: Stage, release: Path) -> None:
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "error" not in online, online
     assert ("innodb_io_capacity" in online["online"]) == (release.name in released.BEFORE_1_2), online
-    if before_1_0:
-        assert "innodb_buffer_pool_dump_pct" in online["online"], online
+    # Releases before 1.0 had the server's own 25, as today's has.
+    assert ("innodb_buffer_pool_dump_pct" in online["online"]) != before_1_0, online
     if is_mariadb:
         update_concurrently(stage)
     assert _processes(lab) == running, "something was restarted by the settings"

@@ -37,7 +37,7 @@ def test_a_large_transaction_is_refused(site):
 
 
 def test_dirty_pages_are_written_and_the_settings_put_back(site):
-    shares = "SELECT @@innodb_max_dirty_pages_pct, @@innodb_max_dirty_pages_pct_lwm"
+    shares = "SELECT @@innodb_max_dirty_pages_pct, @@innodb_max_dirty_pages_pct_lwm, @@innodb_io_capacity"
     site.query(
         "SET GLOBAL innodb_max_dirty_pages_pct_lwm = 70",
         "INSERT INTO shop.sold VALUES (1, REPEAT('x', 1000000))",
@@ -45,7 +45,7 @@ def test_dirty_pages_are_written_and_the_settings_put_back(site):
     before, dirty = site.query(shares), "SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_pages_dirty'"
     flush = (
         "from hadb_core.effects import db_drain as d; from hadb_core.process import directly; "
-        "d._CLEAN = 0; d.flush(directly, '/run/mysqld/mysqld.sock')"
+        "d.flush(directly, '/run/mysqld/mysqld.sock', leave=0)"
     )
     site.run(["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", flush])
     assert (site.query(shares), int(site.query(dirty)[0][1]) < 30) == (before, True)

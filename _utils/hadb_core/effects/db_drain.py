@@ -11,8 +11,9 @@ from hadb_core.errors import Refused
 from hadb_core.process import RunAll
 
 _OLD, _ROWS = 10, 10_000  # s, and rows changed: from there on a rollback is no matter of a moment
-_CLEAN = 4096  # pages that a stop writes in a moment
-_LONGEST, _STANDSTILL = 600, 10  # s
+_BACKLOG = 8192  # dirty pages; fewer are left to the drain, since clients soon make as many again
+# Seconds. The server writes pages once a second.
+_LONGEST, _STANDSTILL, _POLL = 600, 3, 0.1
 # Never a statement's text: it may hold a password.
 _LONG = f"""SET time_zone = 'SYSTEM';
 SELECT JSON_OBJECT('id', ID, 'user', USER, 'host', HOST, 'rows', COALESCE(trx_rows_modified, 0),
@@ -21,7 +22,7 @@ SELECT JSON_OBJECT('id', ID, 'user', USER, 'host', HOST, 'rows', COALESCE(trx_ro
  WHERE trx_rows_modified >= {_ROWS} OR (TIME >= {_OLD} AND UPPER(INFO) RLIKE
  '^[[:space:]]*(ALTER|OPTIMIZE|CREATE|LOAD|INSERT|UPDATE|DELETE|REPLACE)[[:space:]]');
 """
-_SHARE = "innodb_max_dirty_pages_pct"
+_SHARE, _RATE = "innodb_max_dirty_pages_pct", "innodb_io_capacity"
 
 
 def refuse_busy(sessions: Iterable[Mapping[str, Any]]) -> None:
@@ -44,28 +45,27 @@ def long_running(run_all: RunAll, socket: str) -> list[dict[str, Any]]:
 
 def is_drained(run_all: RunAll, socket: str) -> bool:
     """Return whether there is nothing to refuse and nothing to flush."""
-    return not long_running(run_all, socket) and _dirty(run_all, socket) <= _CLEAN
+    return not long_running(run_all, socket) and _dirty(run_all, socket) <= _BACKLOG
 
 
-def flush(run_all: RunAll, socket: str) -> None:
-    """Have the server write its changed pages, until few are left or they become no fewer."""
+def flush(run_all: RunAll, socket: str, leave: int = _BACKLOG, seconds: float = _LONGEST) -> None:
+    """Have the server write its changed pages as fast as it may, until only so many are left or they become no fewer."""
     least = _dirty(run_all, socket)
-    if least <= _CLEAN:
+    if least <= leave:
         return
-    (before,) = db_client.query(
-        run_all, f"SELECT JSON_OBJECT('most', @@{_SHARE}, 'least', @@{_SHARE}_lwm);\n", socket
-    )
+    asked = f"SELECT JSON_OBJECT('most', @@{_SHARE}, 'least', @@{_SHARE}_lwm, 'rate', @@{_RATE});\n"
+    (before,) = db_client.query(run_all, asked, socket)
     began = fell = time.monotonic()
-    db_client.execute(run_all, f"SET GLOBAL {_SHARE} = 0;\n", socket)
     try:
-        while least > _CLEAN and time.monotonic() < min(began + _LONGEST, fell + _STANDSTILL):
-            time.sleep(1)
+        db_client.execute(run_all, f"SET GLOBAL {_SHARE} = 0; SET GLOBAL {_RATE} = @@{_RATE}_max;\n", socket)
+        while least > leave and time.monotonic() < min(began + seconds, fell + _STANDSTILL):
+            time.sleep(_POLL if least < _BACKLOG else 1)
             if (left := _dirty(run_all, socket)) < least:
                 least, fell = left, time.monotonic()
     finally:
-        # The server lowers the one with the other.
+        # The server lowers the one share with the other.
         back = f"SET GLOBAL {_SHARE} = {before['most']:f}; SET GLOBAL {_SHARE}_lwm = {before['least']:f};\n"
-        db_client.execute(run_all, back, socket)
+        db_client.execute(run_all, f"{back}SET GLOBAL {_RATE} = {before['rate']};\n", socket)
 
 
 def _dirty(run_all: RunAll, socket: str) -> int:

@@ -6,6 +6,7 @@ server's sockets would stay. For the same reason it leaves the minion's cgroup, 
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import select
@@ -15,17 +16,18 @@ import time
 from typing import NamedTuple
 
 import hadb_core
-from hadb_core.effects import journal, own_scope
-from hadb_core.errors import CommandFailed, Refused
+from hadb_core.effects import db_drain, journal, own_scope
+from hadb_core.errors import CommandFailed, HadbError, Refused
 from hadb_core.port import gates, instance, sockets
 from hadb_core.port.drain import Drain, exit_at_signals, named
-from hadb_core.process import RunAll, run
+from hadb_core.process import RunAll, directly, run
 
 TRIES = 5
 _LONGEST_LOGIN = 6.0  # s, after which ocf:hadb:server takes a server for hung
 _HOPELESS = 5  # s; an older transaction is unlikely to end during a try, so clients are not held up for it
 # A client repeats its SYN at most a second later than it has waited already. It then needs time for its work.
 _REST = 2.0  # s beyond the length of the try before
+_FEW_PAGES, _LONGEST_FLUSH = 512, 10  # the latter in s
 _TIMEOUT = 300  # s; more than all tries and the command together
 
 
@@ -104,6 +106,9 @@ def _try_until_drained(order: Order, caller: int) -> _Outcome:
         if not unfinished and tries_left and drain.has_other_transactions():
             continue
         may_cut_off = order.is_forced and bool(unfinished or not tries_left)
+        # What is left takes the stop a moment. A server in trouble must still be movable.
+        with contextlib.suppress(HadbError):
+            db_drain.flush(directly, ours.socket, _FEW_PAGES, _LONGEST_FLUSH)
         drain.thin_out()
         began = time.monotonic()
         with drain.paused(is_last_try=not tries_left) as unfinished:

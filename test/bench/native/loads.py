@@ -14,12 +14,11 @@ from scenario.wait import until
 from bench.native.report import LARGE
 from bench.peer import data, figures
 from bench.peer.cases import BOUND, FOLLOWED
-from bench.peer.clients import Login
+from bench.peer.clients import HOT_ROWS, Login
 from bench.peer.crowd import Crowd, Size
 
-_POOL_STATUS = "mysql --skip-column-names --execute \"SHOW STATUS LIKE 'Innodb_buffer_pool_%'\""
-_READ_ALL = "mysql --execute 'SELECT COUNT(k) FROM bench.sbtest1'"
-_FULL = 0.95
+_LOAD_STATUS = "mysql --execute \"SHOW STATUS LIKE 'Innodb_buffer_pool_load_status'\""
+_READ = "mysql --execute 'SELECT COUNT(k) FROM bench.sbtest1 WHERE id {}'"
 
 
 class Load(NamedTuple):
@@ -70,10 +69,11 @@ class Clients(Crowd):
         return int(FOLLOWED)
 
     def _fill_pool(self, writer: str) -> None:
-        def status(name: str) -> str:
-            rows = (line.partition("\t") for line in self._lab.ask(writer, _POOL_STATUS).stdout.splitlines())
-            return next(value for key, _, value in rows if key == f"Innodb_buffer_pool_{name}")
+        def is_loaded() -> bool:
+            return "Loading" not in self._lab.ask(writer, _LOAD_STATUS).stdout
 
-        until(lambda: "Loading" not in status("load_status"), data.FILL_SECONDS, "the pool is not loaded", 2)
-        if int(status("pages_data")) < _FULL * int(status("pages_total")):
-            self._lab.ask(writer, _READ_ALL, timeout=data.FILL_SECONDS)
+        until(is_loaded, data.FILL_SECONDS, "the pool is not loaded", 2)
+        # As after hours of this load: all rows are there, and the hot ones were used last, and more than once.
+        hot = int(HOT_ROWS * self._load.size.rows)
+        for rows in (f"> {hot}", f"<= {hot}", f"<= {hot}"):
+            self._lab.ask(writer, _READ.format(rows), timeout=data.FILL_SECONDS)

@@ -1,4 +1,4 @@
-"""Many switchovers in a row under the real cloud, with kolla-ansible's pools. In every tenth, writes stall."""
+"""Many switchovers in a row under the real cloud, with kolla-ansible's pools and quiet sessions. In every tenth, writes stall."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from scenario.cloud import events, plane, users
 from scenario.cloud.settings import KOLLA
 from scenario.lab import Lab
 
+from bench.native import sessions
 from hadb_core.port.instance import gate_file
 
 _SECONDS = 120
@@ -26,6 +27,7 @@ def under_the_cloud(lab: Lab, directory: Path, times: int, tell: Callable[[str],
     with (
         plane.running(lab, directory, tell, KOLLA),
         users.working(lab) as load,
+        sessions.working(lab) as rounds,
         ThreadPoolExecutor() as beside,
     ):
         active = events.ready(lab)
@@ -45,11 +47,12 @@ def under_the_cloud(lab: Lab, directory: Path, times: int, tell: Callable[[str],
                 )
                 assert not load.failed, load.failed
         load.wait_boot()
+    tell(f"rounds after BEGIN, with GET_LOCK and with LOCK TABLES: {rounds}")
     left = events.left_over(lab)
     counts = {"boots": len(load.boots), "requests": len(load.answers), "failed": len(load.failed)}
     events.keep(
         events.SWITCHOVER,
-        f"a cloud with {KOLLA} pools; writes stall in every tenth",
+        f"a cloud with {KOLLA} pools, and sessions with BEGIN and locks; writes stall in every tenth",
         pauses,
         **counts,
         stuck=left.get("servers", 0),

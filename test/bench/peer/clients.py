@@ -22,7 +22,7 @@ CONNECT = "connect: "
 _AFTER_AN_ERROR = 0.25
 _READS = 4
 # Nine of ten rows are taken from the first 30 % of the table, which the buffer pool can hold.
-_HOT_SHARE, _HOT_ROWS = 0.9, 0.3
+_HOT_SHARE, HOT_ROWS = 0.9, 0.3
 
 
 class Login(NamedTuple):
@@ -56,7 +56,7 @@ def work(
     dice, (computing, resting) = random.Random(client), pace
 
     def row() -> int:
-        return dice.randint(1, int(rows * _HOT_ROWS) if dice.random() < _HOT_SHARE else rows)
+        return dice.randint(1, int(rows * HOT_ROWS) if dice.random() < _HOT_SHARE else rows)
 
     for number in itertools.count():
         began, committed, error, stage = time.monotonic(), 0.0, "", CONNECT

@@ -1,1 +1,0 @@
-"""What a buffer pool of gigabytes adds to the pause: ``make large``."""
