@@ -9,6 +9,7 @@ import signal
 import subprocess
 from pathlib import Path
 
+import pymysql
 import pytest
 from agent_chroot import (
     GENERIC,
@@ -376,3 +377,14 @@ def test_links_and_fifos_of_the_servers_account_touch_nothing_outside_and_hold_n
     assert db.does("monitor", depth=10) == GENERIC
     assert db.does("stop") == SUCCESS
     assert [path.read_text() for path in db.run.glob("of-root*")] == ["precious"]
+
+
+@pytest.mark.parametrize("db", ["mysql-8.4"], indirect=True)
+@pytest.mark.faults
+def test_mysqls_stop_finds_no_session_to_sleep_for(db: Database) -> None:
+    with (db.node.work / "etc/my.cnf").open("a") as config:
+        config.write("log_error_verbosity = 3\n")
+    db.started()
+    with pymysql.connect(unix_socket=str(db.run / "mysqld/mysqld.sock"), user="root", ssl_disabled=True):
+        assert db.does("stop") == SUCCESS
+    assert "disconnecting 0 remaining clients" in (db.node.work / "log/error.log").read_text()

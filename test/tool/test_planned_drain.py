@@ -13,6 +13,7 @@ import psutil
 import pymysql
 import pytest
 from agent_chroot import NOT_RUNNING, wait_until
+from chroots import in_faults
 from port_site import OTHER_VIP, VIP, Site, is_greeted, site
 
 pytestmark = pytest.mark.timed
@@ -95,7 +96,7 @@ def test_it_gives_up_and_names_the_transaction_which_only_force_cuts_off(site: S
     assert is_greeted(site.connect())
 
 
-SERVERS = pytest.mark.parametrize("db", ["bookworm", "trixie", "mysql-8.4"], indirect=True)
+SERVERS = pytest.mark.parametrize("db", ["bookworm", "trixie", *in_faults("mysql-8.4")], indirect=True)
 TLS = {"ssl": {"check_hostname": False}}
 
 

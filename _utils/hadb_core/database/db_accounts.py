@@ -55,7 +55,7 @@ SELECT JSON_OBJECT('kind', 'object', 'name', User, 'host', Host, 'database', Db,
 SELECT JSON_OBJECT('kind', 'proxy', 'name', User, 'host', Host, 'for', Proxied_user, 'of', Proxied_host)
  FROM mysql.proxies_priv;
 """
-# MariaDB knows a session's kind of connection only with its performance schema, which is off by default.
+# MariaDB knows a session's kind of connection only with its performance schema, which hadb's agent turns on.
 SESSIONS = """SELECT JSON_OBJECT('kind', 'session', 'id', ID, 'name', USER, 'client', HOST, 'tls',
  ID IN (SELECT PROCESSLIST_ID FROM performance_schema.threads WHERE CONNECTION_TYPE = 'SSL/TLS'))
  FROM information_schema.PROCESSLIST WHERE COMMAND NOT IN ('Killed', 'Connect', 'Daemon');
