@@ -96,6 +96,11 @@ def _downtimes() -> Iterator[Sequence[str]]:
             yield *words, *(_seconds(native.values(in_lab, fault.id, side)) for side in (OURS, FAST)), "lab"
         if of_mysql := _seconds(native.values(in_containers, fault.id, native.MYSQL)):
             yield "the same with MySQL 8.4", "The same.", of_mysql, "", "containers"
+    for fault in native.EVENTS:
+        case = f"{native.LARGE} {fault.id}"
+        ours, galera = (_seconds(native.values(in_containers, case, side)) for side in (TODAY, native.GALERA))
+        if ours:
+            yield f"{UNDER_LOAD[fault][0]}, at 8 GiB", "As when small.", ours, galera, "containers"
     # A run that was only too slow counts: without it the manual would show the quick ones alone.
     measured = [
         (one.release, played)

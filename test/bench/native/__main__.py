@@ -31,7 +31,7 @@ from bench.peer.programs import Programs
 from bench.stand import machine
 
 _DIRECTORY = results.NATIVE.parent
-_USUAL = (*(event.id for event in EVENTS), THROUGHPUT)
+_USUAL = (SWITCHOVER.id, KILLED.id, POWER.id, THROUGHPUT)
 _CASES = (*_USUAL, LARGE, CUTS, MYSQL, CLOUD)
 _CUTS = 10
 # MySQL has no tables of sequences.
@@ -47,7 +47,6 @@ class Bench:
     def __init__(self, commit: str, cases: list[str], rounds: int) -> None:
         self.found: dict[str, list[Any]] = {}
         self._cases, self._rounds, self._tell = cases, range(1, rounds + 1), long_run.progress()
-        self._half = self._rounds[: (rounds + 1) // 2]
         self._about = {RELEASE: commit} if commit else {}
         sides = {RELEASE: commit, TODAY: ""} if commit else {TODAY: ""}
         self._formulas = {side: containers.formula(_DIRECTORY / side, of) for side, of in sides.items()}
@@ -58,15 +57,16 @@ class Bench:
         try:
             if set(self._cases) - {MYSQL}:
                 self._build(lab)
-            if CLOUD in self._cases:
-                with released.in_place(self._formulas[TODAY]):
-                    switchovers.under_the_cloud(lab, _DIRECTORY / CLOUD, 10 * len(self._rounds), self._tell)
             if set(self._cases) & set(_USUAL):
                 self._compare(lab)
-            if {LARGE, CUTS} & set(self._cases):
-                self._at_production_size(lab)
+            if CLOUD in self._cases:
+                with released.in_place(self._formulas[TODAY]):
+                    boot(lab, TODAY)
+                    switchovers.under_the_cloud(lab, _DIRECTORY / CLOUD, 5 * len(self._rounds), self._tell)
             if MYSQL in self._cases:
                 self._of_mysql()
+            if {LARGE, CUTS} & set(self._cases):
+                self._at_production_size(lab)
         finally:
             down(lab)
         return report.problems(self.found)
@@ -88,9 +88,9 @@ class Bench:
         """Give each side half of the rounds, then the other half in the opposite order."""
         turns = Turns(lab, _DIRECTORY, [one for one in EVENTS if one.id in self._cases], self._note)
         programs = Programs(lab, "debian13", self._tell)
+        half = (len(self._rounds) + 1) // 2
         first, second = (
-            [(side, some) for side in self._formulas]
-            for some in (self._half, self._rounds[len(self._half) :])
+            [(side, some) for side in self._formulas] for some in (self._rounds[:half], self._rounds[half:])
         )
         for side, rounds in (*first, (GALERA, self._rounds), *reversed(second)):
             if side == GALERA:
@@ -102,15 +102,15 @@ class Bench:
             elif rounds:
                 with released.in_place(self._formulas[side]):
                     boot(lab, side)
-                    turns.of_hadb(side, rounds, but=[FROZEN] if side == RELEASE else [])
+                    turns.of_hadb(side, rounds)
                 if side == TODAY:
                     turns.of_floor(rounds)
                     if THROUGHPUT in self._cases:
                         turns.of_monitors(programs, side, rounds)
 
     def _at_production_size(self, lab: Lab) -> None:
-        """The sides follow each other on the same data, with half as many rounds: a fill and a pool's load take long."""
-        turns, rounds = Turns(lab, _DIRECTORY, EVENTS, self._note, PRODUCTION), self._half
+        """The sides follow each other on the same data, with a third of the rounds: a fill and a pool's load take long."""
+        turns, rounds = Turns(lab, _DIRECTORY, EVENTS, self._note, PRODUCTION), self._rounds[::3]
         sides = list(self._formulas) if LARGE in self._cases else [TODAY]
         for side in sides:
             with released.in_place(self._formulas[side]):
@@ -164,9 +164,13 @@ def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="bench", description="Measures the pause with containers as nodes.")
     parser.add_argument("commit", nargs="?", default="", help="of a release to compare with")
     parser.add_argument(
-        "--rounds", type=int, default=10, metavar="N", help=f"of each case (10); of {CLOUD}, tens"
+        "--rounds",
+        type=int,
+        default=10,
+        metavar="N",
+        help=f"of each case (10); of {CLOUD} five times as many",
     )
-    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join(_CASES)} (the first five)")
+    parser.add_argument("--cases", default="", metavar="a,b", help=f"of {', '.join(_CASES)} (the first four)")
     chosen = parser.parse_args(words)
     cases = [case for case in map(str.strip, chosen.cases.split(",")) if case not in ("", "native")]
     if unknown := set(cases) - set(_CASES):

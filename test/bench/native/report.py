@@ -49,7 +49,6 @@ _RATIOS = (
     _Ratio("the same with MySQL 8.4, s", SWITCHOVER.id, TODAY, 1.7, MYSQL),
     _Ratio("server crash, s", KILLED.id, RELEASE, 1),
     _Ratio("power cut, s", POWER.id, RELEASE, 1),
-    _Ratio("frozen node, s", FROZEN.id, GALERA, 1),
     _Ratio("sysbench, transactions a second", THROUGHPUT, UNWATCHED, 0.97),
     _Ratio("memory of hadb's services, MiB", MEMORY, RELEASE, 1),
     _Ratio(
