@@ -12,7 +12,7 @@ import yaml
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "_utils"))
 
-from hadb_core.pillar.plain import MOST_VALUES  # noqa: E402
+from hadb_core.pillar import plain  # noqa: E402
 from hadb_core.pillar.schema import SCHEMA  # noqa: E402
 from hadb_core.pillar.spellings import TABLE  # noqa: E402
 from hadb_core.pillar.wording import written  # noqa: E402
@@ -29,10 +29,21 @@ and the [examples](examples/README.md) are small ones. Values may have [other sp
 
 
 SPELLINGS = f"""
+## Limits
+
+Each command refuses a larger pillar at once.
+
+| what | at most |
+|---|---|
+| a key | {plain.LONGEST_KEY:,} characters |
+| a text | {plain.LONGEST_TEXT:,} characters |
+| a text with certificates or keys (PEM) | {plain.LONGEST_PEM:,} characters |
+| all under `hadb:` | {plain.MOST_VALUES:,} values and {plain.MOST_CHARACTERS:,} characters, {plain.DEEPEST} levels deep |
+
 ## Spellings
 
 hadb accepts the usual ways to write a value. It refuses an ambiguous one and shows the line to write instead.
-Secrets and the names of databases, accounts and volume groups are case-sensitive. A pillar has at most {MOST_VALUES} values.
+Secrets and the names of databases, accounts and volume groups are case-sensitive.
 
 | what | written | read as |
 |---|---|---|

@@ -7,10 +7,10 @@
 {% if master_lacks %}
 {{ told(master_lacks) }}
 {% else %}
-{% from "hadb/map.jinja" import hadb with context %}
 {{ check("pillar is valid", "hadb.pillar_valid") }}
 {# With a faulty pillar nothing else is even rendered: the first state names all faults. #}
 {% if not salt["hadb.faults"]() %}
+{% from "hadb/map.jinja" import hadb with context %}
 {% set nodes = dict() %}
 {% for name, node in hadb.nodes.items() %}{% do nodes.update({name: node.get("minion_id", name)}) %}{% endfor %}
 {% set both = nodes.values() | list %}

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+import bisect
 import difflib
 import ipaddress
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 from hadb_core.database import db_accounts, db_content, db_hosts, db_password, db_sql
 from hadb_core.pillar import server_settings
 from hadb_core.pillar.readers import flag
-from hadb_core.pillar.wording import fault, line, written
+from hadb_core.pillar.wording import fault, line, shown, written
 
 # What can be granted on one database, MariaDB 10.11 and MySQL 8.4 ("GRANT", database privileges).
 PRIVILEGES = frozenset(
@@ -30,6 +31,7 @@ SERVER_WIDE = frozenset(
 )  # fmt: skip
 # An address, or a pattern that an address can match.
 _HOST = re.compile(r"[0-9%_.]+(/[0-9.]+)?|[0-9a-fA-F:%_.]*:[0-9a-fA-F:%_.]*|localhost", re.ASCII)
+_NEIGHBOURS = 15  # on each side of a name, in each of two orders
 
 
 def faults(database: Mapping[str, Any]) -> Iterator[str]:
@@ -64,6 +66,7 @@ def remarks(database: Mapping[str, Any]) -> Iterator[str]:
     """Yield what of the accounts cannot be meant, but costs no database: a site that has it goes on."""
     presets = [db_content.PRESETS[name] for name in database["presets"]]
     known = {one for preset in presets for one in preset["databases"]} | set(database["databases"])
+    closest = _speller(known)
     if close := database.get("close"):
         yield (
             f"hadb:database:close: a mistake in the pillar would cut the clients of {', '.join(close)} off; "
@@ -77,13 +80,30 @@ def remarks(database: Mapping[str, Any]) -> Iterator[str]:
         if not account.get("grants") and not has_rights:
             yield f"{path}:grants: is missing, so the account may do nothing; write `grants: {{{written(name)}: ALL PRIVILEGES}}`"
         for other in set(account.get("grants", ())) - known:
-            for near in difflib.get_close_matches(other, known, 1, 0.8):
+            for near in closest(other):
                 yield (
                     f"{path}:grants:{other}: no database has this name; rename it to `{near}`, "
                     f"or add `{written(other)}: {{}}` to hadb:database:databases"
                 )
         if not _names_work(database["settings"]):
             yield from _hosts(f"{path}:hosts", account.get("hosts", ()))
+
+
+def _speller(names: Collection[str]) -> Callable[[str], list[str]]:
+    """Return what finds the name that a word misspells, if there is one.
+
+    Comparing each word with all names takes quadratic time. A slip leaves a name's beginning or its end as it is.
+    """
+    orders = {step: sorted(name[::step] for name in names) for step in (1, -1)}
+
+    def closest(word: str) -> list[str]:
+        near: set[str] = set()
+        for step, order in orders.items():
+            at = bisect.bisect(order, word[::step])
+            near.update(name[::step] for name in order[max(0, at - _NEIGHBOURS) : at + _NEIGHBOURS])
+        return difflib.get_close_matches(word, near, 1, 0.8)
+
+    return closest
 
 
 def _admin(path: str, account: Mapping[str, Any]) -> Iterator[str]:
@@ -104,7 +124,7 @@ def _grants(path: str, grants: Mapping[str, str]) -> Iterator[str]:
             if right not in allowed:
                 closest = difflib.get_close_matches(right, sorted(allowed), 1) or ["ALL PRIVILEGES"]
                 where = f"{path}:{database}"
-                yield fault(where, f"{right!r} is not a database privilege", line(where, closest[0]))
+                yield fault(where, f"{shown(right, {})} is not a database privilege", line(where, closest[0]))
 
 
 def _names_work(settings: Mapping[str, Any]) -> bool:

@@ -31,7 +31,7 @@ from hadb_core.storage import reservation, sbd
 
 Document = Mapping[str, Any]
 # More than a human reads at once.
-_MOST = 100
+_MOST, _LONGEST = 100, 1000
 _SYSTEM = ("/etc", "/usr", "/var", "/boot", "/home", "/root", "/run", "/tmp", "/var/lib")
 # Mount options that the other filesystem refuses: ext4(5), xfs(5).
 _ONLY_OF = {
@@ -98,8 +98,14 @@ def _first(found: Iterable[str]) -> list[str]:
         f"{one.partition(': ')[0].rpartition(':')[0]}:password" for one in listed if NOT_ITS_HASH in one
     }
     there |= {f"{match[1]}:{match[2]}" for one in listed if (match := _RENAMED.match(one))}
-    kept = [one for one in listed if ": is missing" not in one or one.partition(": ")[0] not in there]
+    kept = [_cut(one) for one in listed if ": is missing" not in one or one.partition(": ")[0] not in there]
     return [*kept[:_MOST], "hadb: has more errors; correct these first"] if len(listed) > _MOST else kept
+
+
+def _cut(sentence: str) -> str:
+    """Return a fault without the middle of the long values that it quotes."""
+    half = _LONGEST // 2
+    return sentence if len(sentence) <= _LONGEST else f"{sentence[:half]} ... {sentence[-half:]}"
 
 
 def _unfit(document: Document) -> Iterator[str]:

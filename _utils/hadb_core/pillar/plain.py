@@ -11,6 +11,8 @@ from hadb_core.errors import Invalid
 MOST_VALUES = 200_000
 MOST_CHARACTERS = 16_000_000
 DEEPEST = 20
+# In characters. A bundle of all public authorities needs a quarter of the last.
+LONGEST_KEY, LONGEST_TEXT, LONGEST_PEM = 500, 20_000, 1_000_000
 _LARGEST_NUMBER = 2**200
 
 
@@ -35,19 +37,32 @@ def plain(value: Any) -> Any:
 
     Salt hands out mappings of its own kind. An anchor of YAML may repeat a value without end.
     """
-    return _copied(value, _Counter(), 0)
+    return _copied(value, _Counter(), ())
 
 
-def _copied(value: Any, counter: _Counter, depth: int) -> Any:
+def _copied(value: Any, counter: _Counter, path: tuple[Any, ...]) -> Any:
+    if isinstance(value, str):
+        _refuse_long(path, "a text", len(value), LONGEST_PEM if "-----BEGIN " in value else LONGEST_TEXT)
     counter.add(value)
-    if depth > DEEPEST:
+    if len(path) > DEEPEST:
         raise Invalid(
             [f"hadb: is nested more than {DEEPEST} deep; remove an anchor (&) that contains itself"]
         )
     if isinstance(value, Mapping):
-        counter.characters += sum(len(key) for key in value if isinstance(key, str))
-        return {key: _copied(item, counter, depth + 1) for key, item in value.items()}
+        lengths = [len(key) for key in value if isinstance(key, str | bytes)]
+        _refuse_long(path, "a key", max(lengths, default=0), LONGEST_KEY)
+        counter.characters += sum(lengths)
+        return {key: _copied(item, counter, (*path, key)) for key, item in value.items()}
     if isinstance(value, list | tuple | set | frozenset):
-        return [_copied(item, counter, depth + 1) for item in value]
+        return [_copied(item, counter, (*path, index)) for index, item in enumerate(value)]
     # Python refuses to write such a number in decimal digits.
     return f"{value:#x}" if isinstance(value, int) and abs(value) > _LARGEST_NUMBER else value
+
+
+def _refuse_long(path: tuple[Any, ...], what: str, length: int, most: int) -> None:
+    """Nothing of the text is shown: it may be a secret."""
+    if length > most:
+        where = ":".join(["hadb", *map(str, path)])
+        raise Invalid(
+            [f"{where}: has {what} of {length} characters, but hadb reads at most {most}; shorten it"]
+        )

@@ -10,7 +10,7 @@ from inline_snapshot import snapshot
 from pillars import document, faults, mended, with_
 
 from hadb_core.pillar import account_faults
-from hadb_core.pillar.plain import MOST_VALUES
+from hadb_core.pillar.plain import LONGEST_TEXT, MOST_VALUES
 
 # Path, what is written there, what is said.
 REFUSED = [
@@ -698,6 +698,44 @@ def test_a_pillar_past_the_stated_size_is_refused():
             "hadb: has more than 200000 values or 16000000 characters; remove what hadb does not need, or an anchor (&) that repeats itself"
         ]
     )
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        "database:accounts:nova:grants:nova",
+        "database:accounts:nova:password",
+        "database:accounts:nova:hosts",
+        "database:settings:init_connect",
+        "backup:directory",
+    ],
+)
+def test_a_huge_text_is_refused_by_its_place_and_not_shown(path):
+    assert faults(with_(path, "/A," * 4_000_000)) == [
+        f"hadb:{path}: has a text of 12000000 characters, but hadb reads at most 20000; shorten it"
+    ]
+    assert all(len(one) < 1100 for one in faults(with_(path, "A " * (LONGEST_TEXT // 2))))
+
+
+def test_a_huge_key_is_refused_by_its_section_and_not_shown():
+    assert faults(with_(f"database:{'k' * 10_000_000}", 1)) == [
+        "hadb:database: has a key of 10000000 characters, but hadb reads at most 500; shorten it"
+    ]
+
+
+def test_a_bundle_of_authorities_may_be_longer_than_other_texts():
+    bundle = "-----BEGIN CERTIFICATE-----\n" + "A" * 300_000
+    tls = {"certificate": "/etc/ssl/cert.pem", "key": "/etc/ssl/key.pem", "ca": bundle}
+    assert faults(with_("database:tls", tls)) == []
+
+
+@pytest.mark.parametrize("slip", ["xeystone", "keystonr", "keytsone", "keystone_"])
+def test_a_misspelt_database_is_found_among_a_thousand(slip):
+    names = [f"{letter}{number}{letter}" for letter in "aekmrx" for number in range(200)]
+    pillar = with_("database:databases", {name: {} for name in (*names, "keystone")})
+    pillar = with_("database:accounts:nova:grants", {slip: "SELECT"}, pillar)
+    (said,) = account_faults.remarks(document(pillar)["database"])
+    assert "rename it to `keystone`" in said
 
 
 def test_an_anchor_that_contains_itself_is_refused():
