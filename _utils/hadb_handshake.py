@@ -4,6 +4,8 @@ Of hadb this imports ``hadb_core`` itself and nothing else, so that it loads whi
 Every release answers in the same form.
 """
 
+import importlib.machinery
+import importlib.util
 import inspect
 import sys
 from collections.abc import Iterator, Mapping
@@ -60,8 +62,16 @@ def _is_stale(module: ModuleType) -> bool:
     functions = (value for place in places for value in vars(place).values() if inspect.isfunction(value))
     # What a decorator or a dataclass made comes from another file.
     in_memory = {function.__code__ for function in functions if function.__code__.co_filename == path}
-    on_disk = compile(Path(path).read_text(encoding="utf-8"), path, "exec", dont_inherit=True)
-    return not in_memory <= set(_nested(on_disk))
+    return not in_memory <= set(_nested(_on_disk(path)))
+
+
+def _on_disk(path: str) -> CodeType:
+    """Return a file's code. To compile all of hadb takes most of a second, so Python's cache comes first."""
+    source, cache = Path(path), Path(importlib.util.cache_from_source(path))
+    # Python itself goes by size and whole seconds, and so overlooks some changes.
+    is_cached = cache.is_file() and cache.stat().st_mtime_ns > source.stat().st_ctime_ns
+    cached = is_cached and importlib.machinery.SourceFileLoader(source.stem, path).get_code(source.stem)
+    return cached or compile(source.read_text(encoding="utf-8"), path, "exec", dont_inherit=True)
 
 
 def _nested(code: CodeType) -> Iterator[CodeType]:

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
+import py_compile
 import subprocess
 import sys
+import time
 import types
 
 import pytest
@@ -194,11 +197,14 @@ def test_a_minion_takes_its_pillar_once_its_modules_are_right(module):
         ("", True),
     ],
 )
+@pytest.mark.parametrize("compiled", ["never", "before", "after"])
 def test_a_helper_that_was_replaced_under_a_running_minion_is_named(
-    module, monkeypatch, tmp_path, new, stale
+    module, monkeypatch, tmp_path, new, stale, compiled
 ):
     file = tmp_path / "fake.py"
     file.write_text(OLD)
+    if compiled == "before":
+        py_compile.compile(file)
     loaded = types.ModuleType("hadb_core.fake")
     loaded.__file__ = str(file)
     exec(compile(OLD, str(file), "exec", dont_inherit=True), loaded.__dict__)
@@ -207,4 +213,6 @@ def test_a_helper_that_was_replaced_under_a_running_minion_is_named(
         file.unlink()
     else:
         file.write_text(new)
+        if compiled == "after":
+            os.utime(py_compile.compile(file), (time.time() + 1,) * 2)
     assert ("hadb_core.fake" in module.version()["stale"]) is stale
