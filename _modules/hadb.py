@@ -36,6 +36,7 @@ def look(
     pillar: dict[str, Any] | None = None,
     saltenv: str | None = None,
     turn: lease.Claim | None = None,
+    parameters: Mapping[str, str] | None = None,
 ) -> due.Look | list[str]:
     """
     Internal. Return all that ``hadb.orch`` asks of a node on which nothing is left to do. Nothing is changed.
@@ -48,6 +49,8 @@ def look(
         That of the run. Nothing is predicted unless it is where this minion finds the formula by itself.
     turn
         As for ``hadb.facts``. If the claim is refused, nothing else is looked at.
+    parameters
+        As for ``hadb.facts``.
 
     While other states run, the result is that of ``state.running``.
 
@@ -57,7 +60,7 @@ def look(
 
         salt 'db*' hadb.look
     """
-    return hadb_look.look(globals(), code, pillar, saltenv, turn)
+    return hadb_look.look(globals(), code, pillar, saltenv, turn, parameters)
 
 
 def turn(claim: lease.Claim, give_back: bool = False) -> lease.Answer:
@@ -232,7 +235,10 @@ def adoption() -> dict[str, list[str]]:
 
 
 def facts(
-    topics: Sequence[str], pillar: Mapping[str, Any] | None = None, turn: lease.Claim | None = None
+    topics: Sequence[str],
+    pillar: Mapping[str, Any] | None = None,
+    turn: lease.Claim | None = None,
+    parameters: Mapping[str, str] | None = None,
 ) -> facts_ops.Facts:
     """
     Internal. Return what this node knows about the given topics.
@@ -246,6 +252,8 @@ def facts(
         What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
     turn
         A claim as for ``hadb.turn``, which is made first. Its answer is added as ``turn``.
+    parameters
+        The checksums of the formula's parameter files. A file that the minion has cached like that is not fetched.
 
     Each topic's value is its facts, or ``{"error": text}`` when it could not be read. Added are ``digest``, the
     fingerprint of the pillar that they were read by, and ``release``, that of hadb on this node.
@@ -256,7 +264,7 @@ def facts(
 
         salt '*' hadb.facts '[system, luns]'
     """
-    return facts_ops.facts(host(globals()), topics, pillar, turn)
+    return facts_ops.facts(host(globals()), topics, pillar, turn, parameters)
 
 
 def answering(addresses: list[str]) -> dict[str, str | None]:

@@ -24,6 +24,7 @@ def look(
     pillar: dict[str, Any] | None,
     saltenv: str | None,
     turn: lease.Claim | None = None,
+    parameters: Mapping[str, str] | None = None,
 ) -> due.Look | list[str]:
     """Return what ``hadb.look`` describes. ``dunders`` is ``globals()`` of the execution module."""
     claimed: due.Look = {"turn": leases.turn(Minion(dunders).host(), turn)} if turn else {}
@@ -35,6 +36,7 @@ def look(
     other_states: list[str] = dunders["__salt__"]["state.running"]()
     if other_states:
         return other_states
+    Minion(dunders).expect(parameters)
     with asking_once(*_STEADY), documents.overlaid(dunders["__pillar__"], pillar):
         found = _look(dunders, pillar, saltenv)
     return found["states"] if remote.rival(found.get("states")) else found | claimed

@@ -1,22 +1,29 @@
 """What hadb takes from the Salt process that it runs in: the pillar, the formula's parameters, and a ``Host``."""
 
+import contextlib
+import hashlib
 import os
+import pickle
 import time
-from collections.abc import Mapping, MutableMapping
+from collections.abc import Callable, Mapping, MutableMapping
 from pathlib import Path
-from typing import Any, NamedTuple, TypedDict, cast
+from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
 import salt.utils.yaml
 import salt.version
 
 import hadb_handshake
-from hadb_core.errors import Refused
+from hadb_core import files
+from hadb_core.errors import Invalid, Refused
 from hadb_core.host import Host
 from hadb_core.orch import prerequisites
 from hadb_core.pillar import document as documents
 from hadb_core.pillar import document_faults
+from hadb_core.pillar.plain import plain
 from hadb_core.resources import PROGRESS
 from hadb_core.settings import Document
+
+_Result = TypeVar("_Result")
 
 # In a master's pillar: which cluster is meant, see hadb_clusters.py.
 CLUSTER = "hadb_cluster"
@@ -38,11 +45,19 @@ class RunOptions(TypedDict, total=False):
 
 
 class _Formula(NamedTuple):
-    """Where the formula is on the file server, its defaults, and what differs on the nodes' family of systems."""
+    """Where the formula is on the file server, its defaults, and what differs on the nodes' family of systems.
+
+    checksums
+        Of those two files, by their places in a minion's cache.
+    derived
+        What has been worked out of them, and with which pillar.
+    """
 
     environment: str
     defaults: dict[str, Any]
     of_family: dict[str, Any]
+    checksums: dict[str, str]
+    derived: dict[Callable[..., Any], tuple[Any, bytes]]
 
 
 class Minion:
@@ -80,18 +95,19 @@ class Minion:
             jobs=lambda: self._salt["saltutil.running"](),
             top_environments=self._top_environments,
             code_version=lambda: hadb_handshake.version(self._dunders, None),
+            expect=self.expect,
         )
 
     def document(self) -> Document:
         """Return the effective settings: defaults, OS family and pillar merged, secrets hidden."""
-        return cast(Document, documents.redacted(documents.layers(*self._layers())))
+        return self._derived(_redacted)
 
     def faults(self) -> list[str]:
         """Return every validation error as a sentence with its path and what to do."""
         missing = self._why_no_pillar()
         if missing:
             return [missing]
-        return document_faults.of_pillar(*self._layers()) or self._faults_of_given_pillar()
+        return self._derived(document_faults.of_pillar) or self._faults_of_given_pillar()
 
     def run_options(self) -> RunOptions:
         """Return what the nodes have to be told for this run."""
@@ -102,6 +118,18 @@ class Minion:
             options["pillar"] = self._given_pillar()
         return options
 
+    def parameters(self) -> dict[str, str]:
+        """Return the checksums of the formula's parameters, for a node's :meth:`expect`."""
+        return self._formula().checksums
+
+    def expect(self, parameters: Mapping[str, str] | None) -> None:
+        """Take the formula's parameters from this minion's cache, where it has them with the master's checksums.
+
+        A job's first question to the file server makes Salt load the minion's key, which is a third of a short job.
+        """
+        if parameters:
+            self.context[_PARAMETERS] = (time.monotonic(), self._read_formula(parameters))
+
     def _top_environments(self) -> list[str]:
         if "/saltext/" in self._dunders["__file__"]:
             return []
@@ -110,11 +138,18 @@ class Minion:
         self.context.pop("retcode", None)
         return list(matches) if isinstance(matches, Mapping) else []
 
-    def _layers(self) -> tuple[dict[str, Any], dict[str, Any], str, Any]:
-        formula = self._formula()
+    def _derived(self, work: Callable[[Any, Any, str, Any], _Result]) -> _Result:
+        """Return what follows from the layers. Every SLS asks, so the answer is kept while the pillar is the same."""
+        formula, pillar = self._formula(), self._pillar_in_force()[1].get("hadb")
+        if work in formula.derived and formula.derived[work][0] == pillar:
+            return cast(_Result, pickle.loads(formula.derived[work][1]))  # noqa: S301 - the fastest way to a copy
         # Debian's next release has no number yet.
         release = str(self._grains.get("osmajorrelease", ""))
-        return formula.defaults, formula.of_family, release, self._pillar_in_force()[1].get("hadb")
+        result = work(formula.defaults, formula.of_family, release, pillar)
+        # A pillar past the limits may be endless.
+        with contextlib.suppress(Invalid):
+            formula.derived[work] = plain(pillar), pickle.dumps(result)
+        return result
 
     def _pillar_in_force(self) -> tuple[str, Mapping[str, Any]]:
         """Return whose pillar counts, and that pillar: this minion's, or on a master that of the cluster that is named.
@@ -166,35 +201,51 @@ class Minion:
         """Every SLS of a run asks, and each question costs two of the master's answers."""
         read_at, formula = self.context.get(_PARAMETERS, (0, None))
         if formula is None or time.monotonic() - read_at > _PARAMETERS_KEPT:
-            formula = self._read_formula()
+            formula = self._read_formula({})
             self.context[_PARAMETERS] = (time.monotonic(), formula)
         return formula
 
-    def _read_formula(self) -> _Formula:
+    def _read_formula(self, expected: Mapping[str, str]) -> _Formula:
+        checksums = {}
+
+        def read(name: str, environment: str) -> str:
+            place = f"{environment}/{name}"
+            text = files.read(Path(self.opts["cachedir"], "files", place)) if place in expected else None
+            if not text or _checksum(text) != expected[place]:
+                text = self._salt["cp.get_file_str"](f"salt://{name}", environment) or ""
+            checksums[place] = _checksum(text)
+            return text
+
         site, own = self._pillar_in_force()[1].get("hadb"), self.opts.get("saltenv")
         named = (own != "base" and own) or (isinstance(site, Mapping) and site.get("saltenv"))
         environment = str(named or "base")
-        defaults = self._file(_DEFAULTS, environment)
+        defaults = read(_DEFAULTS, environment)
         if not defaults:
             having = self._environments_with(_DEFAULTS)
             if named or len(having) != 1 or having == ["base"]:
                 is_option = environment == own != "base"
                 raise Refused(*prerequisites.no_formula(_DEFAULTS, having, environment, is_option))
             (environment,) = having
-            defaults = self._file(_DEFAULTS, environment)
+            defaults = read(_DEFAULTS, environment)
         # The master may run any system.
         family = "Debian" if self.is_master else self._grains["os_family"]
-        of_family = self._file(f"hadb/parameters/os_family/{family}.yaml", environment)
+        of_family = read(f"hadb/parameters/os_family/{family}.yaml", environment)
         if not of_family:
             raise Refused(f"hadb runs on Debian and its family; this node runs {family}")
-        return _Formula(environment, *map(salt.utils.yaml.safe_load, (defaults, of_family)))
-
-    def _file(self, name: str, environment: str) -> str:
-        return self._salt["cp.get_file_str"](f"salt://{name}", environment) or ""
+        load = salt.utils.yaml.safe_load
+        return _Formula(environment, load(defaults), load(of_family), checksums, {})
 
     def _environments_with(self, name: str) -> list[str]:
         listed = self._salt["cp.list_master"]
         return [one for one in self._salt["cp.envs"]() if name in listed(one, prefix=name)]
+
+
+def _redacted(defaults: Any, of_family: Any, release: str, pillar: Any) -> Document:
+    return documents.redacted(documents.layers(defaults, of_family, release, pillar))
+
+
+def _checksum(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()
 
 
 def host(dunders: Mapping[str, Any]) -> Host:

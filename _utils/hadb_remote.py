@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
+import salt.config
 import salt.fileserver
 import salt.loader
-import salt.minion
 
 import hadb_clusters
 import hadb_handshake
@@ -134,6 +134,7 @@ class Master:
         def ask(claim: lease.Claim | None) -> tuple[remote.Answers[due.Look], hadb_turn.Answers]:
             given = {
                 "code": self._checksums(_KINDS),
+                "parameters": self._own.parameters(),
                 **self.run_options(),
                 **({"turn": claim} if claim else {}),
             }
@@ -239,9 +240,10 @@ class Master:
         self, nodes: Nodes, topics: list[str], quick: bool, claim: lease.Claim | None
     ) -> remote.Answers[Any]:
         given = {key: value for key, value in self.run_options().items() if key == "pillar"}
+        given["parameters"] = self._own.parameters()
         if claim:
             given["turn"] = claim
-        return self.send(_FACTS, [topics], given or None, nodes, quick)
+        return self.send(_FACTS, [topics], given, nodes, quick)
 
     def _mend_and_ask_again(
         self,
@@ -363,10 +365,9 @@ def master_for(opts: Mapping[str, Any], cluster: str | None = None) -> Master:
     cluster
         As in ``hadb_clusters``; default: that of the master's own pillar.
     """
-    with hadb_jobs.closing(salt.minion.MasterMinion(dict(opts, file_client="local"))) as minion:
-        own = minion.opts
-    # MasterMinion drops a pillar that it is given; orchestrations compile theirs in the same way.
-    grains = own["grains"] = salt.loader.grains(own)
+    # The options of Salt's MasterMinion, without its seven loaders.
+    own = salt.config.mminion_config(opts["conf_file"], dict(opts, file_client="local"))
+    grains = own["grains"]
     pillar = own["pillar"] = hadb_clusters.compiled(own, opts["id"], grains)
     own[OF_A_RUNNER] = True
     if cluster:

@@ -59,6 +59,8 @@ class Host:
         Returns the environments from which a highstate syncs hadb's modules; none if they are the Python package's.
     code_version
         Returns what ``hadb.version`` does.
+    expect
+        Takes the checksums that the formula's parameters have on the master, which may spare their download.
     """
 
     run_all: process.RunAll = process.bounded
@@ -75,6 +77,7 @@ class Host:
     jobs: Callable[[], Sequence[Job]] = tuple
     top_environments: Callable[[], list[str]] = list
     code_version: Callable[[], Mapping[str, object]] = dict
+    expect: Callable[[Mapping[str, str] | None], None] = lambda _parameters: None
 
     def run(
         self,

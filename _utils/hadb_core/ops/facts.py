@@ -10,15 +10,14 @@ from typing import Any, TypedDict, cast
 from hadb_core import VERSION, notices
 from hadb_core.checks import fresh
 from hadb_core.corosync.corosync_runtime import Membership
-from hadb_core.database import db_audit, db_facts, db_tls
+from hadb_core.database import db_audit, db_password, db_tls
 from hadb_core.drill.record import Site
-from hadb_core.effects import attributes, db_drain
+from hadb_core.effects import attributes, db_drain, db_logins
 from hadb_core.errors import HadbError, Refused
 from hadb_core.findings import Error, Objection, ReturnedFinding
 from hadb_core.host import Host, remote
 from hadb_core.ops import (
     accounts,
-    backups,
     cib,
     corosync,
     drill,
@@ -27,7 +26,6 @@ from hadb_core.ops import (
     port_trial,
     readiness,
     sbd,
-    server,
     server_tls,
     server_trial,
     storage_facts,
@@ -45,11 +43,13 @@ from hadb_core.storage.sbd import SbdStatus
 from hadb_core.storage.storage_volume import Volume
 
 
-class ClientLogin(db_facts.Login):
+class ClientLogin(TypedDict):
     """An item of the topic ``clients``: what came of a login to an account at a VIP."""
 
     account: str
     address: str
+    ok: bool
+    error: str
 
 
 class CorosyncFacts(Membership, total=False):
@@ -117,6 +117,7 @@ def facts(
     topics: Sequence[str],
     pillar: Mapping[str, Any] | None = None,
     turn: lease.Claim | None = None,
+    parameters: Mapping[str, str] | None = None,
 ) -> Facts:
     """Read the topics, with ``pillar`` laid over the minion's own meanwhile, after a claim to the ``turn``."""
     unknown = [topic for topic in topics if topic not in _READERS]
@@ -125,6 +126,7 @@ def facts(
         raise Refused(
             f"hadb on this minion does not know the topics {', '.join(unknown)}", "`salt-run hadb.check`"
         )
+    host.expect(parameters)
     with documents.overlaid(host.pillar, pillar):
         settings = host.document()
         if not settings.get("nodes"):
@@ -147,6 +149,9 @@ def _read(host: Host, settings: Document, topics: Sequence[str]) -> Facts:
 
 
 def _backup(host: Host, settings: Document) -> LastBackup:
+    # It brings all of the backups' code with it, a fifth of what each job imports.
+    from hadb_core.ops import backups
+
     unsaved = backups.unsaved(host, settings["database"]["socket"]) if settings["backup"].get("log") else []
     return {"last": backups.last(), "unsaved": unsaved}
 
@@ -154,17 +159,19 @@ def _backup(host: Host, settings: Document) -> LastBackup:
 def _logins(host: Host, settings: Document) -> list[ClientLogin]:
     """Try at each VIP every account that may come from anywhere; the others may rightly be refused here."""
     database = settings["database"]
-    names = [name for name, account in database["accounts"].items() if "%" in account.get("hosts", ["%"])]
+    tried = {name: one for name, one in database["accounts"].items() if "%" in one.get("hosts", ["%"])}
+    passwords = {
+        name: documents.secret(host.pillar, f"hadb:database:accounts:{name}:password") for name in tried
+    }
+    by_client = {name for name, one in tried.items() if one.get("plugin") == db_password.ED25519}
+    # MySQL asks for the password itself where it has none cached.
+    needs_tls = "tls" in database or database["flavour"] == "mysql"
     return [
-        {
-            "account": account,
-            "address": vip["address"],
-            **server.reachable(
-                host, vip["address"], database["port"], account, f"hadb:database:accounts:{account}:password"
-            ),
-        }
-        for vip in settings["vips"].values()
-        for account in names
+        {"account": account, "address": address, "ok": not error, "error": error}
+        for address in (vip["address"] for vip in settings["vips"].values())
+        for account, error in db_logins.errors(
+            host.run_all, address, database["port"], passwords, by_client, needs_tls
+        ).items()
     ]
 
 

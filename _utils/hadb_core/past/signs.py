@@ -5,6 +5,7 @@ Messages are those of Pacemaker 2.1 and 3.0, Corosync 3, multipath-tools, system
 
 from __future__ import annotations
 
+import functools
 import re
 from typing import NamedTuple
 
@@ -165,7 +166,6 @@ _RULES = (
     # At a limit of its own, or of its disk.
     (_SERVER_LOG, r"(The table '[^']*' is full)", "the server on {node} refused a write: {1}"),
 )  # fmt: skip
-_COMPILED = [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
 
 SPEAKERS = ("systemd", "systemd-logind", "kernel", "corosync", "pacemakerd", "pacemaker-controld", "pacemaker-schedulerd",
             "pacemaker-fenced", "pacemaker-attrd", "multipathd", "fence_hadb", "fence_hadb_sbd", f"server({SERVER})",
@@ -175,9 +175,15 @@ WORDS = "|".join(f"(?:{text})" for speaker, text, _ in _RULES if speaker != _SER
 """What journalctl is to look for in them: the rest of a journal is not even sent."""
 
 
+@functools.cache
+def _compiled() -> list[tuple[re.Pattern[str], re.Pattern[str], str]]:
+    """Not at the import, which every job pays for."""
+    return [(re.compile(speaker), re.compile(text), cause) for speaker, text, cause in _RULES]
+
+
 def read(said: Said) -> Sign | None:
     """Return what a line tells, None for one that tells no cause."""
-    for rank, (speaker, text, cause) in enumerate(_COMPILED):
+    for rank, (speaker, text, cause) in enumerate(_compiled()):
         if speaker.fullmatch(said.speaker) and (found := text.search(said.text)):
             return Sign(rank, said, cause.format(found[0], *found.groups(), node=said.node))
     return None

@@ -59,6 +59,7 @@ class FakeMaster:
             document=lambda: self.settings,
             faults=lambda: self.faults,
             run_options=dict,
+            parameters=dict,
         )
         self.master = hadb_remote.Master(self.own)
         self.master._checksums = lambda kinds: dict.fromkeys(self.outdated, "new")

@@ -17,11 +17,11 @@ import documents
 import hadb_minion
 from hadb_core import VERSION, waiting
 from hadb_core.checks import fresh
-from hadb_core.effects import db_drain
+from hadb_core.effects import db_drain, db_logins
 from hadb_core.errors import CommandFailed, Refused
 from hadb_core.host import Host
 from hadb_core.monitor import packets
-from hadb_core.ops import bmc, cib, corosync, heartbeat, network, readiness, server, system_facts, volume
+from hadb_core.ops import bmc, cib, corosync, heartbeat, network, readiness, system_facts, volume
 from hadb_core.ops import facts as facts_ops
 from hadb_core.pillar.document import redacted
 from refusal import refused
@@ -197,17 +197,19 @@ def test_the_other_node_s_bmc_is_asked(node, monkeypatch, installed):
 
 
 def test_every_account_that_may_come_from_anywhere_is_tried_at_every_vip(node, monkeypatch):
-    calls = []
+    def errors(_run_all, address, _port, passwords, by_client, _needs_tls):
+        assert passwords == {"nova": "lab-only-nova", "glance": "lab-only-glance"} and by_client == {"glance"}
+        return {name: "denied" if (name, address) == ("glance", "10.20.0.51") else "" for name in passwords}
 
-    def reachable(_host, address, port, account, key):
-        calls.append((address, account, key))
-        return {"ok": True}
-
-    monkeypatch.setattr(server, "reachable", reachable)
-    node.pillar["hadb"]["database"]["accounts"]["local"] = {"password": "x" * 8, "hosts": ["localhost"]}
-    assert all(check["ok"] for check in node.facts("clients")["clients"])
-    assert len(calls) == 4 and {account for _, account, _ in calls} == {"nova", "glance"}
-    assert calls[0][2] == f"hadb:database:accounts:{calls[0][1]}:password"
+    monkeypatch.setattr(db_logins, "errors", errors)
+    accounts = node.pillar["hadb"]["database"]["accounts"]
+    accounts["local"] = {"password": "x" * 8, "hosts": ["localhost"]}
+    accounts["glance"]["plugin"] = "ed25519"
+    tried = node.facts("clients")["clients"]
+    assert len(tried) == 4
+    assert [one for one in tried if not one["ok"]] == [
+        {"account": "glance", "address": "10.20.0.51", "ok": False, "error": "denied"}
+    ]
 
 
 def test_reservations_are_asked_for_only_where_there_shall_be_any(node, monkeypatch):

@@ -72,6 +72,40 @@ def test_the_formula_s_files_are_read_once_in_a_run_and_the_pillar_each_time(nod
     assert len(asked) == 4
 
 
+def test_a_pillar_that_changes_in_its_place_counts_at_once_and_a_caller_s_changes_never(node):
+    pillar = node.dunders["__pillar__"] = json.loads(json.dumps(PILLAR))
+    for _ in range(3):
+        assert node.minion.faults() == [] and node.minion.document()["nodes"]
+        node.minion.faults().append("mine")
+        node.minion.document()["nodes"].clear()
+    pillar["hadb"]["database"]["port"] = 70000
+    assert node.minion.document()["database"]["port"] == 70000 and len(node.minion.faults()) == 1
+
+
+def test_an_endless_pillar_is_refused_each_time(node):
+    node.minion.faults()
+    endless = {}
+    endless["database"] = endless
+    node.dunders["__pillar__"] = {"hadb": endless}
+    assert node.minion.faults() == node.minion.faults() != []
+
+
+@pytest.mark.parametrize("cached", ["the master's", "older", "none"])
+def test_parameters_are_fetched_unless_the_cache_has_the_master_s(node, tmp_path, cached):
+    of_master, wanted = Node().minion.parameters(), Node().minion.document()
+    for place in of_master if cached != "none" else ():
+        file = tmp_path / "files" / place
+        file.parent.mkdir(parents=True, exist_ok=True)
+        text = documents.formula_file(f"salt://{place.removeprefix('base/')}", "base")
+        file.write_text(text if cached == "the master's" else text.replace("3306", "3307") + "#")
+    asked = []
+    node.functions["cp.get_file_str"] = lambda *url: asked.append(url) or documents.formula_file(*url)
+    node.dunders["__opts__"]["cachedir"] = str(tmp_path)
+    node.minion.expect(of_master)
+    assert node.minion.document() == wanted
+    assert len(asked) == (0 if cached == "the master's" else 2)
+
+
 def test_a_formula_that_cannot_be_read_is_told_with_where_it_is(node):
     node.functions["cp.get_file_str"] = lambda url, saltenv: False
     node.functions["cp.envs"] = lambda: ["base", "dev", "prod"]

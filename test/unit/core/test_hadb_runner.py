@@ -8,8 +8,8 @@ import inspect
 from typing import Any
 
 import pytest
+import salt.config
 import salt.loader
-import salt.minion
 import salt.pillar
 import salt.runner
 import salt.utils.event
@@ -53,11 +53,10 @@ class Master:
         for module, name in (
             (salt.runner, "RunnerClient"),
             (salt.utils.event, "get_master_event"),
-            (salt.minion, "MasterMinion"),
+            (salt.config, "mminion_config"),
             (salt.pillar, "get_pillar"),
         ):
             monkeypatch.setattr(module, name, self._fits(getattr(module, name), getattr(self, f"_{name}")))
-        monkeypatch.setattr(salt.loader, "grains", self._fits(salt.loader.grains, lambda opts: dict(GRAINS)))
         monkeypatch.setattr(
             salt.loader, "minion_mods", self._fits(salt.loader.minion_mods, self._minion_mods)
         )
@@ -114,10 +113,10 @@ class Master:
         yield type("Bus", (), {"get_event": get_event})()
         self.order.append("bus closed")
 
-    def _MasterMinion(self, opts: dict[str, Any]) -> Any:
+    def _mminion_config(self, path: str, opts: dict[str, Any]) -> Any:
         assert opts["file_client"] == "local", "the master reads its own files"
         # As the real one does: the pillar is dropped.
-        return self._client("MasterMinion", opts={**opts, "pillar": {}})
+        return {**opts, "grains": dict(GRAINS), "pillar": {}}
 
     def _get_pillar(self, opts: dict[str, Any], grains: dict[str, Any], minion: str, saltenv: str) -> Any:
         assert (grains, minion, saltenv) == (GRAINS, OPTS["id"], "base")
@@ -170,7 +169,6 @@ def test_the_bus_is_listened_to_before_the_job_can_say_anything_and_all_is_close
     master.events = [end({"data": {"salt_master": states(first=True)}})]
     master.runner.deploy()
     assert master.order == [
-        "MasterMinion closed",
         "bus opened",
         "job started",
         "bus closed",
@@ -578,12 +576,6 @@ def test_a_broken_pillar_is_told_before_any_node_is_asked(master):
         }
     )
     assert master.nodes.asked == []
-
-
-def test_a_minion_made_for_its_functions_is_closed(master):
-    master.facts = whole()
-    master.runner.check()
-    assert master.order == ["MasterMinion closed"]
 
 
 def test_it_is_called_hadb(master):

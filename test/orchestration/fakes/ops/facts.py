@@ -13,8 +13,9 @@ from hadb_core.storage import reservation
 
 
 @remote("hadb.facts")
-def facts(host, topics, pillar=None, turn=None):
+def facts(host, topics, pillar=None, turn=None, parameters=None):
     """Return the topics that were asked for."""
+    host.expect(parameters)
     with documents.overlaid(host.pillar, pillar):
         place, settings = Path(host.grains["hadb_pretend"]), host.document()
     built = any(place.glob("done/* hadb.cluster"))
