@@ -196,6 +196,9 @@ promotion: setup ## the pause of a promotion beside a switchover's, and what a s
 exchange: venv host ## how long a restore of one database keeps its clients out, beside 1.3.0, into test/results; no lab. MEGABYTES=n
 	$(IMPORTS) $(PY) -m bench.some_databases $(MEGABYTES)
 
+commands: setup ## the README's commands on a small and a tenfold site, in containers, into test/results. RUNNING=1: status and orch in the lab that is up; AGAINST=commit: that formula
+	$(IMPORTS) $(PY) -m bench.commands $(AGAINST) $(if $(RUNNING),--running)
+
 relay: venv host ## how soon the peer knows of a thousand new connections a second; no lab
 	$(IMPORTS) $(PY) -m bench.relay
 

@@ -37,6 +37,11 @@ def add_account(lab: Lab, public_key: str) -> str:
 def prepare(lab: Lab) -> None:
     """Give blank nodes the share, and a key each for the SFTP account."""
     mount(lab)
+    give_keys(lab)
+
+
+def give_keys(lab: Lab) -> None:
+    """Give each node a key for the SFTP account."""
     for node in lab.nodes:
         public_key = lab.ask(node, f"ssh-keygen -q -t ed25519 -N '' -f {KEY} && cat {KEY}.pub").stdout
         lab.ask(node, f"echo '{ADDRESS} {add_account(lab, public_key)}' >>/root/.ssh/known_hosts")
