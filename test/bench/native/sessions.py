@@ -24,7 +24,7 @@ _COMPUTING, _RESTING = (0.6, 1.2), (0.2, 1.0)  # s; the first is longer than a d
 
 @contextmanager
 def working(lab: Lab) -> Iterator[list[int]]:
-    """Let one of each kind work behind a pool's check, and give their counts of rounds. Raises what one has failed with."""
+    """Let one of each kind work as a pool's client, and give their counts of rounds. Raises their first failure."""
     is_over, rounds = threading.Event(), [0] * len(_KINDS)
 
     def login() -> pymysql.Connection:

@@ -1,4 +1,4 @@
-"""Many switchovers in a row under the real cloud, with kolla-ansible's pools and quiet sessions. In every tenth, writes stall."""
+"""Many switchovers under the real cloud and beside quiet sessions. In every tenth, writes stall."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """Clients as OpenStack's services are: each with a pool of oslo.db with its defaults, one transaction after the other.
 
 Run inside the lab's network as ``clients.py work LOG`` or ``clients.py read``, with
-``{login, table, clients, rows, pace, changes, pooled}`` on standard input. Each transaction is a line of the log: see :class:`Attempt`.
+``{login, table, clients, rows, pace, changes, pooled}`` on standard input.
+Each transaction is a line of the log: see :class:`Attempt`.
 """
 
 from __future__ import annotations
