@@ -190,6 +190,9 @@ pairs: venv ## what many pairs cost one master, into test/results; no lab. PAIRS
 replay: venv host ## how fast a restore replays binlogs, beside a plain replica, into test/results; no lab. COMMITS=n
 	$(IMPORTS) $(PY) -m bench.replay $(COMMITS)
 
+backups: venv host ## what backups, restores and many small binlogs cost beside the bare tools, into test/results; no lab. ROUNDS=n
+	$(IMPORTS) $(PY) -m bench.backup_costs $(ROUNDS)
+
 promotion: setup ## the pause of a promotion beside a switchover's, and what a standby costs its source; in containers. ROUNDS=n
 	$(IMPORTS) $(PY) -m bench.second_site $(ROUNDS)
 
