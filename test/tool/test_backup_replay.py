@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import shlex
+import signal
 import time
 
 import pymysql
@@ -16,6 +17,7 @@ from scenario.wait import until
 
 from hadb_core.backup.store import binlog, manifest, records
 
+FLUSH = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS"
 HALF_FAILING = (
     "DROP TABLE a, nope",
     "DROP USER u, nobody",
@@ -60,7 +62,7 @@ def test_a_restore_leaves_out_later_commits_only_when_it_is_told_to(site, some):
         return site.restore_databases("shop", **how) if some else site.restore(**how)
 
     name = site.backup()
-    site.query("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS")
+    site.query(FLUSH)
     assert restore(test=True)["name"] == name
     site.insert(3)
     for how in ({"test": True}, {}):
@@ -304,14 +306,18 @@ def test_backup_and_statements_that_1_0_0_has_archived_are_restored(site):
 
 
 @any_server
-def test_a_replay_that_fails_names_the_commit_and_the_last_one_before_it(site):
+@pytest.mark.parametrize("between", ["DO 0", FLUSH])
+def test_a_replay_that_fails_names_the_commit_and_the_last_one_before_it(site, between):
     site.backup()
+    site.query(between)
     site.insert(3)
     before = site.last_commit()
+    site.query(between)
     site.query("SET sql_log_bin = 0", "CREATE TABLE shop.ghost (id INT)")
     # A replay passes over a missing account, so the password is in a statement on a table.
     site.query("ALTER TABLE shop.ghost COMMENT 'IDENTIFIED BY very-secret'")
     failing = site.last_commit()
+    site.query(between)
     site.insert(4)
     with pytest.raises(
         Failed, match=f"fails at commit {failing} of .*`.*ALTER TABLE .*ghost.*: .*doesn't exist"
@@ -321,6 +327,50 @@ def test_a_replay_that_fails_names_the_commit_and_the_last_one_before_it(site):
     assert offered(failure) == [before]
     site.restore(before)
     assert site.rows() == [1, 2, 3]
+
+
+@any_server
+def test_small_binlogs_share_a_start_of_the_replay_unless_their_format_differs(site):
+    # Without a key, a row that is replayed twice shows.
+    site.query("CREATE TABLE shop.seen (id INT)")
+    site.backup()
+    for row in range(30):
+        site.query(f"INSERT INTO shop.seen VALUES ({row})", *[FLUSH] * (1 + row % 2))
+        if row == 5:
+            site.restart()
+        elif row == 10:
+            site.restart(signal.SIGKILL)
+        elif row == 20:
+            site.query("SET GLOBAL binlog_checksum = NONE")
+    site.query("INSERT INTO shop.seen VALUES (30)")
+    site.filter_sql("/SQL_THREAD UNTIL/e echo >>/run/starts", "backup")
+    site.restore(site.last_commit())
+    assert [row for (row,) in site.query("SELECT id FROM shop.seen ORDER BY id")] == list(range(31))
+    assert (site.work / "run/starts").read_text().count("\n") == 2
+
+
+@any_server
+def test_a_missing_row_of_a_memory_table_excuses_none_in_a_later_binlog(site):
+    site.query(
+        "USE shop",
+        "CREATE TABLE seen (id INT)",
+        "CREATE TABLE cache (id INT PRIMARY KEY) ENGINE=MEMORY",
+        "INSERT INTO cache VALUES (1), (2)",
+    )
+    site.backup()
+    for statement in ("DO 0", "DELETE FROM cache WHERE id = 1", "DO 0", "DELETE FROM cache WHERE id = 2"):
+        site.query("USE shop", "INSERT INTO seen VALUES (1)", statement, "INSERT INTO seen VALUES (2)")
+        before = site.last_commit()
+        site.query(FLUSH)
+    site.query("SET sql_log_bin = 0", "INSERT INTO shop.sold (id) VALUES (3)")
+    site.query("DELETE FROM shop.sold WHERE id = 3")
+    failing = site.last_commit()
+    site.query(FLUSH, "INSERT INTO shop.seen VALUES (3)")
+    with pytest.raises(Failed, match=f"fails at commit {failing} of .*shop.sold") as failure:
+        site.restore("now")
+    assert offered(failure) == [before]
+    site.restore(before)
+    assert site.query("SELECT id, COUNT(*) FROM shop.seen GROUP BY id ORDER BY id") == ((1, 4), (2, 4))
 
 
 @any_server
@@ -446,16 +496,19 @@ def test_clients_get_in_with_the_pillars_password_at_once(site):
 
 
 @any_server
-def test_a_replay_passes_edits_of_the_grant_rows_that_an_earlier_restore_has_made(site):
+@pytest.mark.parametrize("between", ["DO 0", FLUSH])
+def test_a_replay_passes_edits_of_the_grant_rows_that_an_earlier_restore_has_made(site, between):
     name = site.backup()
     nova = {"password": "the-pillars-one", "grants": {"shop": "SELECT"}}
     site.pillar = {"hadb": {"database": {"accounts": {"nova": nova}}}}
     site.restore(name=name)
-    site.query("UPDATE mysql.db SET Insert_priv = 'Y' WHERE User = 'nova'")
     site.insert(3)
-    site.query("DELETE FROM mysql.db WHERE User = 'nova'")
+    site.query(between, "UPDATE mysql.db SET Insert_priv = 'Y' WHERE User = 'nova'")
+    site.insert(4)
+    site.query(between, "DELETE FROM mysql.db WHERE User = 'nova'", between)
+    site.insert(5)
     site.restore("now")
-    assert site.rows() == [1, 2, 3]
+    assert site.rows() == [1, 2, 3, 4, 5]
     assert site.call("dbcontent.grants", site.flavour)["nova@%"] == {"shop": ["SELECT"]}
 
 

@@ -1,12 +1,14 @@
-"""Binlogs applied by the trial server's replication SQL thread, one after the other as its relay log."""
+"""Binlogs applied by the trial server's replication SQL thread, as its relay log."""
 
 from __future__ import annotations
 
+import itertools
 import math
 import os
 import re
 import time
-from collections.abc import Sequence
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -21,6 +23,8 @@ from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, run
 
 _CHUNK = 8 << 20
+# Each start of the thread costs as much as hundreds of commits, so binlogs share a relay log of up to so many bytes.
+_SHARED = 8 << 20
 _FIRST_EVENT = 4  # offset
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 0.5  # s between two looks at the thread
 _MISSING_ROW = "1032"
@@ -43,6 +47,18 @@ class _Dialect(NamedTuple):
     host: str
     channel: str
     relay_log: str
+
+
+class _Part(NamedTuple):
+    """A segment in the relay log: where the thread begins with it, and where it ends."""
+
+    segment: Segment
+    start: int
+    end: int
+
+    def in_binlog(self, offset: int) -> int:
+        """Return the place in the segment that an offset of the relay log stands for."""
+        return max(self.segment.start, self.segment.end - (self.end - offset))
 
 
 # A copy of MySQL has the channels of the original, so the replay takes one of its own.
@@ -112,11 +128,13 @@ class Replay:
         """
         self._deadline = time.monotonic() + within
         meter = progress.Meter(self._tell, "Replaying binlogs", sum(one.end - one.start for one in segments))
-        for segment in segments:
+        for has_rows, pieces in itertools.groupby(self._pieces(segments), lambda piece: piece[1]):
             if self._events is None:
                 self._begin()
             with room.watched([self._copy], trial.discard):
-                self._play_around_damage(self._located(segment), meter)
+                if self._damaged:
+                    self._ignore(self._damaged if has_rows else [])
+                self._play(deque(piece for piece, _ in pieces), meter)
         # This reads all binlogs again, so it is not left to `finish`, which may run in the downtime.
         if self._events is not None and events.disabled_by_replay(self._run_all, self._events):
             unread = [one for one in self._applied if one not in self._disabling]
@@ -143,14 +161,11 @@ class Replay:
         # The host is never asked. The flush closes the first relay log, so that it can be replaced.
         self._execute(f"{sql.change} {sql.host} = 'none' {sql.channel}; FLUSH RELAY LOGS {sql.channel}")
 
-    def _play_around_damage(self, segment: Segment, meter: progress.Meter) -> None:
-        damaged = self._damaged
-        # The filter would also skip a DROP or RENAME that names sound tables beside a damaged one.
-        for piece, has_rows in list(binlog.pieces(segment)) if damaged else [(segment, False)]:
-            if damaged:
-                self._ignore(damaged if has_rows else [])
-            self._play(self._located(piece), meter)
-            self._applied.append(piece)
+    def _pieces(self, segments: Iterable[Segment]) -> Iterator[tuple[Segment, bool]]:
+        """Yield segments, and whether the rows of damaged tables have to be kept out of each."""
+        for segment in segments:
+            # The filter would also skip a DROP or RENAME that names sound tables beside a damaged one.
+            yield from list(binlog.pieces(self._located(segment))) if self._damaged else [(segment, False)]
 
     def _ignore(self, tables: Sequence[tuple[str, str]]) -> None:
         if trial.flavour() == "mysql":
@@ -163,35 +178,50 @@ class Replay:
             listed = ",".join(name for name in map(".".join, tables) if "," not in name)
             self._execute(f"SET GLOBAL replicate_ignore_table = {db_sql.text(listed)}")
 
-    def _play(self, segment: Segment, meter: progress.Meter) -> None:
-        # No binlog has the access that a restore has given its data, so a later edit of those rows may not fit.
-        while edit := self._play_as("STRICT", segment, meter):
-            self._play_as("IDEMPOTENT", segment._replace(start=edit.start, end=edit.end), meter)
-            if edit.end == segment.end:
-                break
-            segment = segment._replace(start=edit.end)
+    def _play(self, waiting: deque[Segment], meter: progress.Meter) -> None:
+        most = _SHARED
+        while waiting:
+            parts = self._write(waiting, most)
+            begun, edit = self._play_as("STRICT", parts, meter)
+            # What has stopped the thread may do so in each binlog, and each stop would write the later ones anew.
+            most = most if begun == len(parts) else 0
+            last = [waiting.popleft() for _ in range(begun)][-1]
+            # No binlog has the access that a restore has given its data, so a later edit of those rows may not fit.
+            if edit:
+                self._play_as("IDEMPOTENT", self._write([Segment(last.path, edit.start, edit.end)]), meter)
+                if edit.end < last.end:
+                    waiting.appendleft(last._replace(start=edit.end))
 
-    def _play_as(self, mode: str, segment: Segment, meter: progress.Meter) -> Commit | None:
-        """Return the commit at which a strict replay has stopped for a row of the grant tables."""
-        head = binlog.head(segment.path)
-        start = max(segment.start, len(head))
-        end = self._write(head, segment._replace(start=start))
-        # The first event of a binlog may say that the server has restarted, which drops temporary tables.
-        at = len(head) if segment.start else _FIRST_EVENT
-        sql, name = self._sql, db_sql.text(self._relay_log.name)
+    def _play_as(self, mode: str, parts: Sequence[_Part], meter: progress.Meter) -> tuple[int, Commit | None]:
+        """Play the relay log, but no part behind one in which the thread has stopped.
+
+        Return how many it has begun, and the commit at which a strict replay has stopped for a row of the grant tables.
+        """
+        sql, name, at = self._sql, db_sql.text(self._relay_log.name), parts[0].start
         self._execute(f"{sql.change} RELAY_LOG_FILE = {name}, RELAY_LOG_POS = {at} {sql.channel}")
-        status = self._run(mode, at, end, meter)
+        status = self._run(mode, at, parts[-1].end, meter)
+        # MySQL's position may lag, but not into the binlog before: it waits for its worker where a new one begins.
+        reached = self._reached(status, parts[-1])
+        begun = 1 + sum(one.start <= reached for one in parts[1:])
+        *passed, part = parts[:begun]
+        self._applied += (one.segment for one in passed)
         if status["Last_SQL_Errno"] == _MISSING_ROW and self._is_about_memory_table(self._error(status)):
             # No backup has the rows of such a table, and the next start of the server empties it anyway.
-            status = self._run("IDEMPOTENT", int(status["Relay_Log_Pos"]), end, meter)
-        error = self._error(status)
-        reached = int(status["Relay_Log_Pos"]) if status["Relay_Log_File"] == self._relay_log.name else end
-        segment = self._located(segment)
+            os.truncate(self._relay_log, part.end)
+            status = self._run("IDEMPOTENT", reached, part.end, meter)
+        failed = self._failed(mode, part, self._reached(status, part), self._error(status))
+        self._applied.append(part.segment._replace(end=failed.start) if failed else part.segment)
+        return begun, failed
+
+    def _reached(self, status: dict[str, str], last: _Part) -> int:
+        return int(status["Relay_Log_Pos"]) if status["Relay_Log_File"] == self._relay_log.name else last.end
+
+    def _failed(self, mode: str, part: _Part, reached: int, error: str) -> Commit | None:
+        """Return the commit that has failed in a part, if that may be passed. Raises for any other."""
+        segment = self._located(part.segment)
         # MySQL's position may lag behind the commit that has failed, and passes no event that follows the last one.
         named = re.search(r"end_log_pos (\d+)", error)
-        rest = (
-            binlog.commits(segment.path, start + max(0, reached - len(head))) if reached < end else iter(())
-        )
+        rest = binlog.commits(segment.path, part.in_binlog(reached)) if reached < part.end else iter(())
         failed = next((one for one in rest if one.end >= int(named[1] if named else 0)), None)
         if failed and failed.end <= segment.end:
             if mode == "STRICT" and _IN_A_GRANT_TABLE.search(error):
@@ -201,20 +231,33 @@ class Replay:
             raise HadbError(f"the replay of {segment.path} fails: {error}")
         return None
 
-    def _write(self, head: bytes, segment: Segment) -> int:
-        """Make a segment the relay log, and return the size of that."""
-        self._copy.require(segment.end - segment.start)
+    def _write(self, segments: Iterable[Segment], most: int = 0) -> list[_Part]:
+        """Make the first segment the relay log, with the binlogs after it that fit into ``most`` bytes."""
+        parts: list[_Part] = []
         with self._relay_log.open("wb") as relay_log:
-            relay_log.write(head)
-            for offset in range(segment.start, segment.end, _CHUNK):
-                size = min(_CHUNK, segment.end - offset)
-                # Closed before the write: a share that hangs must not keep a file of the volume open.
-                with untrusted.opened(self._located(segment).path) as log:
-                    data = os.pread(log.fileno(), size, offset) if binlog.head_of(log) == head else b""
-                if len(data) != size:
-                    raise HadbError(f"{segment.path} has changed while it was replayed")
-                relay_log.write(data)
-            return relay_log.tell()
+            for segment in map(self._located, segments):
+                head, at = binlog.head(segment.path), relay_log.tell()
+                if not parts:
+                    # The first event of a binlog may say that the server has restarted, which drops temporary tables.
+                    first, at = head, len(head) if segment.start else _FIRST_EVENT
+                # A thread that goes on in the middle of a relay log takes the format from its beginning.
+                elif segment.start or at + segment.end > most or not binlog.is_alike(first, head):
+                    break
+                self._copy.require(segment.end - segment.start)
+                relay_log.write(head[_FIRST_EVENT if parts else 0 :])
+                relay_log.writelines(self._chunks(head, segment))
+                parts.append(_Part(segment, at, relay_log.tell()))
+        return parts
+
+    def _chunks(self, head: bytes, segment: Segment) -> Iterator[bytes]:
+        for offset in range(max(segment.start, len(head)), segment.end, _CHUNK):
+            size = min(_CHUNK, segment.end - offset)
+            # Closed before the write: a share that hangs must not keep a file of the volume open.
+            with untrusted.opened(self._located(segment).path) as log:
+                data = os.pread(log.fileno(), size, offset) if binlog.head_of(log) == head else b""
+            if len(data) != size:
+                raise HadbError(f"{segment.path} has changed while it was replayed")
+            yield data
 
     def _run(self, mode: str, at: int, end: int, meter: progress.Meter) -> dict[str, str]:
         """Let the thread run to the end of the relay log, and return its status when it has stopped."""

@@ -24,6 +24,8 @@ from hadb_core.backup.store import volatile
 _MAGIC = b"\xfebin"
 _HEADER = struct.Struct("<IBIIIH")  # time, type, server id, size, end position, flags
 _IN_USE = 21  # offset of the flag that the server clears when it closes the file
+# What a binlog's first event has between its header and its checksum, but for the time of the server's start.
+_DESCRIPTION = slice(23, 75), slice(79, -4)
 _QUERY, _STOP, _ROTATE, _FORMAT, _LOAD_DATA, _INCIDENT = 2, 3, 4, 15, 18, 26
 _GTID, _GTID_LIST, _ENCRYPTION, _COMPRESSED_QUERY = 162, 163, 164, 165
 _MYSQL_GTID, _MYSQL_GTIDS = 33, (33, 34, 42)
@@ -170,6 +172,11 @@ def head_of(file: BinaryIO) -> bytes:
     data[_IN_USE] &= ~1
     whole = len(data) == len(_MAGIC) + size
     return bytes(data) if whole and (not _summed(data) or _sum(data[4:-4]) == data[-4:]) else b""
+
+
+def is_alike(first: bytes, other: bytes) -> bool:
+    """Return whether the binlogs with these two :func:`head` have the same version, format and kind of checksum."""
+    return all(first[part] == other[part] for part in _DESCRIPTION)
 
 
 def is_in_use(path: Path) -> bool:
