@@ -24,8 +24,12 @@ from pages import spread, table
 from bench.document import put
 
 _ROUNDS, _SUITE = 3, "trixie"
-_POOL = {"innodb_buffer_pool_size": "128M", "innodb_log_file_size": "96M"}
-_LOGIN = f"--no-defaults --user=root --socket={SOCKET}"
+_POOL = {"innodb_buffer_pool_size": "128M", "innodb_log_file_size": "96M", "open_files_limit": 10_000}
+# As on a node. Without a certificate each start of the server would make a key, for up to seconds.
+_IDENTITY = "/etc/hadb/identity.pem"
+_CERTIFY = f"openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout - >{_IDENTITY}"
+_SETTINGS = {**_POOL, "ssl_cert": _IDENTITY, "ssl_key": _IDENTITY}
+_LOGIN = f"--no-defaults --user=root --socket={SOCKET} --skip-ssl"
 _COLUMNS = "id INT PRIMARY KEY, uuid CHAR(36), made DATETIME, text TEXT, KEY (uuid)"
 _LARGE_TABLES, _ROWS_PER_MEGABYTE, _COMMITS_PER_BINLOG = 5, 1800, 10
 _BARE_COPY, _BARE_DATA = "/run/site/bare", "/dbmnt/bare"
@@ -91,7 +95,7 @@ def _add_tables(site: Site, count: int) -> None:
 def _whole(fill: Callable[[Site, int], None], site: Site, size: int, rounds: int) -> Iterator[Turn]:
     fill(site, size)
     # Or the first backup alone would have a redo log to apply.
-    site.restart(**_POOL)
+    site.restart(**_SETTINGS)
     tool = f"mariadb-backup --defaults-file=/etc/hadb/my.cnf --target-dir={_BARE_COPY}"
     backup = f"{tool} --backup --user=root; mariadb-backup --prepare --target-dir={_BARE_COPY}"
     for _ in range(rounds):
@@ -119,9 +123,7 @@ def _replay(site: Site, binlogs: int, rounds: int) -> Iterator[Turn]:
     last, archive = site.last_commit(), site.share / site.timeline()
     site.archive()
     site.stop_archiver()
-    logs = " ".join(
-        f"/{log.relative_to(site.work)}" for log in sorted(archive.iterdir()) if log.name > first
-    )
+    logs = " ".join(f"/{log.relative_to(site.work)}" for log in sorted(archive.iterdir()) if log.name > first)
     pipe = f"mariadb-binlog --no-defaults --disable-log-bin {logs} | mariadb {_LOGIN}"
     for _ in range(rounds):
         whole = _restored(site, name=name, until=last)
@@ -162,8 +164,11 @@ def main(words: list[str]) -> None:
     with tempfile.TemporaryDirectory(dir="/var/tmp") as work:
         blank = Node(_SUITE, Path(work, "blank"))
         blank.made(small(blank.flavour))
+        blank.run(["sh", "-c", _CERTIFY])
         for case, unit, size in ((case, unit, size) for case, unit, sizes in _CASES for size in sizes):
-            site = Site(_SUITE, Path(work, "site")).build(blank.work / "dbmnt/mysql", **_POOL)
+            site = Site(_SUITE, Path(work, "site"))
+            shutil.copy(blank.work / "etc" / Path(_IDENTITY).name, site.work / "etc")
+            site.build(blank.work / "dbmnt/mysql", **_SETTINGS)
             try:
                 for job, ours, bare in case(site, size, int(words[0]) if words else _ROUNDS):
                     print(f"{job}, {size} {unit}: {ours.wall:.1f} s, bare {bare.wall:.1f} s", flush=True)

@@ -306,9 +306,11 @@ def test_sites_with_other_settings_are_restored_twice(site, kind):
     site.backup()
     for row in (3, 4):
         site.insert(row)
+        site.query("FLUSH BINARY LOGS")
+        site.insert(row + 2)
         site.archive()
         site.restore("now")
-    assert site.rows() == [1, 2, 3, 4]
+    assert site.rows() == [1, 2, 3, 4, 5, 6]
 
 
 def test_a_backup_of_an_older_series_is_upgraded_and_one_of_a_later_refused(site, sites):

@@ -288,6 +288,20 @@ def test_a_temporary_table_in_statements_outlives_a_rotation_and_the_last_catch_
     assert site.rows() == [1, 2, 3]
 
 
+@mariadb
+def test_a_temporary_table_in_statements_ends_with_a_crash(site):
+    site.backup()
+    for row in (3, 4):
+        with site.connect() as client, client.cursor() as cursor:
+            cursor.execute("SET binlog_format = STATEMENT, pseudo_thread_id = 77")
+            cursor.execute("CREATE TEMPORARY TABLE IF NOT EXISTS shop.batch (id INT)")
+            cursor.execute(f"INSERT INTO shop.batch VALUES ({row})")
+            cursor.execute("INSERT INTO shop.sold (id) SELECT id FROM shop.batch")
+            site.restart(signal.SIGKILL)
+    site.restore("now")
+    assert site.rows() == [1, 2, 3, 4]
+
+
 @any_server
 def test_backup_and_statements_that_1_0_0_has_archived_are_restored(site):
     site.use_release(FORMAT_2)
@@ -351,6 +365,8 @@ def test_small_binlogs_share_a_start_of_the_replay_unless_their_format_differs(s
 
 @any_server
 def test_a_missing_row_of_a_memory_table_excuses_none_in_a_later_binlog(site):
+    if site.flavour == "mysql":
+        site.restart(gtid_mode="ON", enforce_gtid_consistency="ON")
     site.query(
         "USE shop",
         "CREATE TABLE seen (id INT)",

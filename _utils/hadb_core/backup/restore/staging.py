@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import io
 import math
 import os
 import shutil
@@ -93,14 +94,9 @@ def opened(
     Raises ``manifest.Damaged`` where the backup is.
     """
     meter = progress.Meter(tell, "Copying", room.length(backup))
-    for source in sorted(backup.rglob("*")):
-        target = copy.path / source.relative_to(backup)
-        if source.is_dir():
-            target.mkdir(mode=0o700)
-        else:
-            _copy(source, target, copy, meter)
+    found = manifest.checksums(copy.path, _copied(str(backup), copy, meter))
     tell("Verifying the copy and starting a server from it")
-    has_checksums = manifest.verify(copy.path)
+    has_checksums = manifest.verify(copy.path, found)
     (copy.path / manifest.NAME).unlink()
     copy.require(redo_size(config) if to_replay else 0)
     with trial.serving(run_all, copy.path, config, memory.buffer_pool(config) if to_replay else 0, options):
@@ -127,9 +123,24 @@ def replayed(
         yield replay
 
 
-def _copy(source: Path, target: Path, disk: room.Disk, meter: progress.Meter) -> None:
-    with source.open("rb") as reader, target.open("wb") as writer:
+def _copied(
+    backup: str, disk: room.Disk, meter: progress.Meter, below: str = ""
+) -> Iterator[tuple[str, int]]:
+    """Copy a directory of a backup, and yield name and size of each file as soon as it is whole."""
+    with os.scandir(f"{backup}/{below}") as listing:
+        entries = sorted((below + entry.name, entry.is_dir()) for entry in listing)
+    for name, is_directory in entries:
+        if is_directory:
+            (disk.path / name).mkdir(mode=0o700)
+            yield from _copied(backup, disk, meter, f"{name}/")
+        else:
+            yield name, _copy(f"{backup}/{name}", f"{disk.path}/{name}", disk, meter)
+
+
+def _copy(source: str, target: str, disk: room.Disk, meter: progress.Meter) -> int:
+    with io.FileIO(source) as reader, io.FileIO(target, "w") as writer:
         os.fchmod(writer.fileno(), 0o660)
         while count := os.sendfile(writer.fileno(), reader.fileno(), None, _CHUNK):
             meter.add(count)
             disk.require()
+        return writer.tell()

@@ -84,7 +84,8 @@ def beyond_mariadb_backup(datadir: Path) -> set[str]:
     """Return the names, such as ``shop/sold``, of the tables that mariadb-backup cannot copy."""
     return {
         name
-        for path in datadir.glob("*/*")
+        # Nearly all files are InnoDB's, whose extensions have small letters.
+        for path in datadir.glob("*/*.[A-Z]*")
         if path.suffix in _OF_ROWS
         for name in [_table_of(path)]
         if "@0060" in name or "`" in name or (path.suffix in _OF_ARIA and path.is_symlink())

@@ -76,6 +76,9 @@ _OF_A_COPY = (
     "--innodb-flush-log-at-trx-commit=0",
     "--innodb-doublewrite=OFF",
     "--sync-relay-log-info=0",
+    # Its pool is small, and a check reads page by page: let the kernel read ahead. MariaDB means to drop the first.
+    "--loose-innodb-flush-method=fsync",
+    "--innodb-read-ahead-threshold=0",
 )
 # No binlog has the accounts and grants that a restore has given its data, so a replay across it may lack what a later
 # statement changes: an account, a grant on a database, table or routine, or a role. Each restore sets them anew.

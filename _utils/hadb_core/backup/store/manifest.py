@@ -4,19 +4,24 @@ from __future__ import annotations
 
 import datetime
 import hashlib
+import io
 import re
-from collections.abc import Mapping
+import stat
+from collections.abc import Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 from hadb_core.backup.store import binlog, records, timelines
 from hadb_core.database import db_facts
+from hadb_core.effects import sizes
 from hadb_core.errors import HadbError
 from hadb_core.findings import first_few
 
 NAME = "hadb-backup.json"
 _NEEDED = {"node", "bytes", "server", "filesystem"}
-_CHUNK = 1 << 20
+_CHUNK = 1 << 18  # bytes; they stay in the processor's cache
+_READERS = 2
 
 
 class Damaged(HadbError):
@@ -25,7 +30,7 @@ class Damaged(HadbError):
 
 def write(folder: Path, about: Mapping[str, Any]) -> None:
     """Finish a backup: nothing in it is written after this."""
-    records.write(folder / NAME, {**about, "files": _checksums(folder)})
+    records.write(folder / NAME, {**about, "files": checksums(folder, _files(folder))})
 
 
 def read(folder: Path) -> timelines.Backup:
@@ -54,8 +59,27 @@ def damage(about: Mapping[str, Any]) -> list[str]:
     return [f"{one['database']}.{one['table']}: {one['why']}" for one in about.get("damaged") or ()]
 
 
-def verify(folder: Path) -> bool:
+def checksums(folder: Path, files: Iterable[tuple[str, int]]) -> dict[str, str]:
+    """Read some files of a folder, given with their sizes. Large ones are read while the caller makes the next."""
+    readers, small, large = ThreadPoolExecutor(_READERS), {}, {}
+    try:
+        for name, size in files:
+            # Handing a small one over would take longer than reading it.
+            if size <= _CHUNK:
+                small[name] = _checksum(f"{folder}/{name}")
+            else:
+                large[name] = readers.submit(_checksum, f"{folder}/{name}")
+        found = small | {name: reading.result() for name, reading in large.items()}
+    finally:
+        readers.shutdown(wait=False, cancel_futures=True)
+    return {name: found[name] for name in sorted(found) if name != NAME}
+
+
+def verify(folder: Path, found: Mapping[str, str] | None = None) -> bool:
     """Compare a backup, or a copy of one, with its manifest; return False for format 1, which lists no files.
+
+    found
+        The :func:`checksums` of its files, if they have just been read.
 
     Raises :class:`Damaged` with the files that differ.
     """
@@ -63,7 +87,7 @@ def verify(folder: Path) -> bool:
         wanted = records.read(folder / NAME).get("files")
         if wanted is None:
             return False
-        found = _checksums(folder)
+        found = found or checksums(folder, _files(folder))
     except (OSError, ValueError) as error:
         raise Damaged(str(error)) from None
     faults = [
@@ -93,14 +117,15 @@ def _without_rows(folder: Path) -> list[dict[str, str]]:
     ]
 
 
-def _checksums(folder: Path) -> dict[str, str]:
-    paths = (path for path in sorted(folder.rglob("*")) if path.is_file() and path != folder / NAME)
-    return {str(path.relative_to(folder)): _checksum(path) for path in paths}
+def _files(folder: Path) -> Iterator[tuple[str, int]]:
+    for place, name, status in sizes.files_below(str(folder)):
+        if stat.S_ISREG(status.st_mode) or Path(place, name).is_file():
+            yield f"{place}/{name}".removeprefix(f"{folder}/"), status.st_size
 
 
-def _checksum(path: Path) -> str:
-    digest, buffer = hashlib.sha256(), memoryview(bytearray(min(_CHUNK, path.stat().st_size + 1)))
-    with path.open("rb", buffering=0) as file:
-        while count := file.readinto(buffer):
-            digest.update(buffer[:count])
+def _checksum(path: str) -> str:
+    digest = hashlib.sha256()
+    with io.FileIO(path) as file:
+        while chunk := file.read(_CHUNK):
+            digest.update(chunk)
     return digest.hexdigest()

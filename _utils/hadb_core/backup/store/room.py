@@ -52,16 +52,15 @@ class Disk(NamedTuple):
             )
 
     def _free_and_reserve(self) -> tuple[int, int]:
-        total, _, free = shutil.disk_usage(files.nearest(self.path))
+        # A copy asks for each of its files, and the search takes longer than the question.
+        total, _, free = shutil.disk_usage(self.path if self.path.exists() else files.nearest(self.path))
         return free, max(_LEAST_RESERVE, min(total // 20, _MOST_RESERVE))
 
 
 def length(folder: Path, without: Collection[Path] = ()) -> int:
     """Return the bytes that a copy of a directory takes. Its files may take fewer: holes, or a compressing share."""
-    below = sizes.files_below(str(folder))
-    return sum(
-        status.st_size for place, name, status in below if not without or Path(place, name) not in without
-    )
+    below, left_out = sizes.files_below(str(folder)), set(map(str, without))
+    return sum(status.st_size for place, name, status in below if f"{place}/{name}" not in left_out)
 
 
 def occupied(folder: Path) -> int:
