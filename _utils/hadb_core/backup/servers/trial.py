@@ -76,7 +76,7 @@ _OF_A_COPY = (
     "--innodb-flush-log-at-trx-commit=0",
     "--innodb-doublewrite=OFF",
     "--sync-relay-log-info=0",
-    # Its pool is small, and a check reads page by page: let the kernel read ahead. MariaDB means to drop the first.
+    # A check reads page by page. The kernel's cache reads ahead at less cost than InnoDB, whose own way 0 turns off.
     "--loose-innodb-flush-method=fsync",
     "--innodb-read-ahead-threshold=0",
 )
