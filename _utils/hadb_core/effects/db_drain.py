@@ -49,7 +49,7 @@ def is_drained(run_all: RunAll, socket: str) -> bool:
 
 
 def flush(run_all: RunAll, socket: str, leave: int = _BACKLOG, seconds: float = _LONGEST) -> None:
-    """Have the server write its changed pages as fast as it may, until only so many are left or they become no fewer."""
+    """Have the server write its changed pages as fast as it may, until so many are left or they become no fewer."""
     least = _dirty(run_all, socket)
     if least <= leave:
         return

@@ -109,7 +109,7 @@ class Bench:
                         turns.of_monitors(programs, side, rounds)
 
     def _at_production_size(self, lab: Lab) -> None:
-        """The sides follow each other on the same data, with a third of the rounds: a fill and a pool's load take long."""
+        """The sides follow each other on the same data, with a third of the rounds: each takes minutes."""
         turns, rounds = Turns(lab, _DIRECTORY, EVENTS, self._note, PRODUCTION), self._rounds[::3]
         sides = list(self._formulas) if LARGE in self._cases else [TODAY]
         for side in sides:

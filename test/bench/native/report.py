@@ -33,7 +33,7 @@ Found = Mapping[str, Sequence[Any]]
 
 
 class _Ratio(NamedTuple):
-    """A case beside another side, or beside today's figure of ``other_case``. Only the throughput's target is a least one."""
+    """A case beside another side, or beside ``other_case``. Only the throughput's target is a least one."""
 
     title: str
     case: str
