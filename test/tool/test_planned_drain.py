@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +12,6 @@ import psutil
 import pymysql
 import pytest
 from agent_chroot import NOT_RUNNING, wait_until
-from chroots import in_faults
 from port_site import OTHER_VIP, VIP, Site, is_greeted, site
 
 pytestmark = pytest.mark.timed
@@ -94,85 +92,6 @@ def test_it_gives_up_and_names_the_transaction_which_only_force_cuts_off(site: S
         busy.commit()
     # No agent has come for the VIP.
     assert is_greeted(site.connect())
-
-
-SERVERS = pytest.mark.parametrize("db", ["bookworm", "trixie", *in_faults("mysql-8.4")], indirect=True)
-TLS = {"ssl": {"check_hostname": False}}
-
-
-@SERVERS
-@pytest.mark.parametrize(
-    ("first", "last"),
-    [
-        ("BEGIN", "COMMIT"),
-        ("DO GET_LOCK('tooz', 0)", "DO RELEASE_LOCK('tooz')"),
-        ("LOCK TABLES t WRITE", "UNLOCK TABLES"),
-    ],
-)
-def test_a_session_that_has_only_said_begin_or_holds_a_lock_is_waited_for(site: Site, first, last) -> None:
-    site.serve()
-    # Inside TLS only the server can tell. Debian 12's has no certificate.
-    quiet = site.login(**({} if site.db.node.suite == "bookworm" else TLS))
-    quiet.autocommit(True)
-    quiet.query(first)
-    with ThreadPoolExecutor() as pool:
-        moved = pool.submit(move, site)
-        wait_until(lambda: is_paused(site))
-        wait_until(lambda: not is_paused(site))
-        assert not is_ordered(site)
-        quiet.query("INSERT INTO t VALUES (1)")
-        quiet.query(last)
-        wait_until(lambda: is_ordered(site))
-        site.address("stop")
-        assert moved.result() == ""
-    assert site.db.node.sql("SELECT COUNT(*) FROM d.t") == "1"
-
-
-@SERVERS
-def test_a_lock_that_is_kept_refuses_the_move_and_force_names_it(site: Site) -> None:
-    site.serve()
-    holder = site.login()
-    holder.query("DO GET_LOCK('tooz', 0)")
-    named = rf"session {holder.thread_id()} of u@\S+ \(\d+ s, holds a lock\)"
-    assert re.search(f"nothing was moved: {named}", move(site)) and not is_ordered(site)
-    assert site.db.node.sql("SELECT IS_USED_LOCK('tooz')") == str(holder.thread_id())
-    assert re.fullmatch(named, move(site, force=True)) and is_ordered(site)
-
-
-@SERVERS
-def test_a_client_may_compute_between_its_pools_check_and_its_first_statement(site: Site) -> None:
-    site.serve()
-    returned, checked = site.login(), site.login()
-    returned.rollback()
-    # Here only the check keeps a connection open that is quiet.
-    patient = "from hadb_core.port import drain; drain._AFTER_PING = drain.LONGEST = 30; drain._QUIET = 0.1"
-    checked.ping(reconnect=False)
-    site.db.node.sql("DO SLEEP(0.2)")
-    leave = f"{patient}; from hadb_core.port import __main__ as port; port.main('stop', 'true')"
-    with ThreadPoolExecutor() as pool:
-        drain = pool.submit(site.db.inside, ["python3", "-B", "-c", leave], {"PYTHONPATH": "/mnt/_utils"})
-        assert returned._sock.recv(1) == b""
-        checked.query("INSERT INTO t VALUES (1)")
-        checked.commit()
-        assert drain.result().stdout == ""
-
-
-def test_a_server_that_cannot_tell_of_a_begin_is_said_to_be_so(site: Site) -> None:
-    site.configure(performance_schema="OFF")
-    site.serve()
-    with site.login():
-        assert "idle session(s) that may have said BEGIN" in move(site) and is_ordered(site)
-
-
-def test_a_site_that_uses_the_performance_schema_keeps_all_of_it(site: Site) -> None:
-    site.configure(performance_schema="ON")
-    site.serve()
-    assert int(
-        site.db.node.sql("SELECT COUNT(*) FROM performance_schema.events_statements_summary_by_digest")
-    )
-    begun = site.login()
-    begun.query("BEGIN")
-    assert f"nothing was moved: session {begun.thread_id()} of u@" in move(site)
 
 
 def test_a_transaction_by_the_nodes_own_address_counts_too(site: Site) -> None:

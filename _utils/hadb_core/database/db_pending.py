@@ -17,6 +17,7 @@ _MEBIBYTE = 1 << 20
 REMOVED = "(default)"
 """As a setting's value in the file: it was taken out."""
 ONLINE, BY_SWITCHOVER = "online", "needs a switchover"
+_PROGRAMS = "performance_schema_max_program_instances"
 _NEVER_VALID = "hadb_dry_run"
 
 
@@ -51,6 +52,9 @@ def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]
     written = db_config.of_server(text)
     if "skip_log_bin" in written:
         written = {"log_bin": "OFF", **written}
+    # ocf:hadb:server gives it no memory for programs where it has turned it on for the drain alone.
+    if in_force.get(_PROGRAMS) == "0" and _PROGRAMS not in written:
+        in_force = {**in_force, "performance_schema": "only for switchovers"}
     return {
         name: {"file": value, "in_force": _in_unit_of(value, in_force[name])}
         for name, value in written.items()

@@ -13,11 +13,11 @@ import time
 from collections.abc import Iterator, Sequence
 
 from hadb_core.effects.db_session import DbSession
+from hadb_core.effects.db_work import PING, ROLLBACK, Questions, Work
 from hadb_core.errors import HadbError
 from hadb_core.port import gates, instance, sockets, tap
 from hadb_core.port.instance import Instance
 from hadb_core.port.session import OK_PACKETS, Session
-from hadb_core.port.work import PING, ROLLBACK, Questions, Work
 
 LONGEST = 2.0
 """Seconds. A client whose SYNs are dropped sends the last one after 7; by then the VIP has to have moved."""
@@ -72,11 +72,13 @@ class Drain:
         return False
 
     def older_than(self, seconds: int) -> list[str]:
-        """Return in words the sessions whose transaction or statement has lasted so long, or that hold a lock idly."""
+        """Return in words the sessions whose transaction or statement has lasted so long."""
         with self._asking(_LONGEST_LOGIN_AMONG_MANY):
             self._read_work()
         at_vips = [one.work for one in self._sessions.values() if one.work]
-        return [str(one) for one in (*at_vips, *self._other_transactions) if one.seconds >= seconds]
+        return [
+            str(one) for one in (*(one for one in at_vips if one.seconds >= seconds), *self._others(seconds))
+        ]
 
     def has_other_transactions(self) -> bool:
         """Return whether the server's last answer had one, or a lock, that did not come by a VIP."""
@@ -113,7 +115,7 @@ class Drain:
     def close_the_rest(self) -> str:
         """Close the sessions that were not found idle. Return them in words, and leave that for ``pacemaker.move``."""
         self._find_new()
-        others = [one for one in self._other_transactions if one.seconds >= _SURELY_OPEN]
+        others = self._others(_SURELY_OPEN)
         cut_off = named([*others, *sorted(self._sessions.values(), key=lambda one: not one.is_busy)])
         if self._closed_unseen:
             cut_off = " and ".join(filter(None, (cut_off, _UNSEEN.format(self._closed_unseen))))
@@ -127,6 +129,10 @@ class Drain:
     def reset_waiting(self) -> None:
         """For VIPs that leave this node: what waits for a server here would wait for ever."""
         sockets.reset_waiting(self._listeners)
+
+    def _others(self, seconds: int) -> list[Work]:
+        """Return the old work of clients that cannot be paused. A lock counts as old, as no try can wait for its end."""
+        return [one for one in self._other_transactions if one.seconds >= seconds or one.holds_lock]
 
     def _has_server(self) -> bool:
         return self._ours.is_served() and not instance.server_hangs()

@@ -99,6 +99,10 @@ def _try_until_drained(order: Order, caller: int) -> _Outcome:
                 continue
             # A server in trouble must still be movable.
             return _Outcome(_started(order).wait())
+        if not order.is_forced:
+            # What is left takes the stop a moment. A server in trouble must still be movable.
+            with contextlib.suppress(HadbError):
+                db_drain.flush(directly, ours.socket, _FEW_PAGES, _LONGEST_FLUSH)
         unfinished = drain.older_than(_HOPELESS)
         if unfinished and not order.is_forced:
             continue
@@ -106,9 +110,6 @@ def _try_until_drained(order: Order, caller: int) -> _Outcome:
         if not unfinished and tries_left and drain.has_other_transactions():
             continue
         may_cut_off = order.is_forced and bool(unfinished or not tries_left)
-        # What is left takes the stop a moment. A server in trouble must still be movable.
-        with contextlib.suppress(HadbError):
-            db_drain.flush(directly, ours.socket, _FEW_PAGES, _LONGEST_FLUSH)
         drain.thin_out()
         began = time.monotonic()
         with drain.paused(is_last_try=not tries_left) as unfinished:

@@ -10,8 +10,8 @@ import contextlib
 import socket
 import struct
 
+from hadb_core.effects.db_work import Work
 from hadb_core.port import bpf, sockets, tap
-from hadb_core.port.work import Work
 
 _PAYLOAD_LENGTH = (*bpf.SKIP_TCP_HEADER, (bpf.LOAD_LENGTH, 0, 0, 0), (bpf.SUBTRACT_X, 0, 0, 0))
 # A ping is known by its length, also inside TLS.

@@ -11,7 +11,7 @@ PING, ROLLBACK = "statement/com/Ping", "statement/sql/rollback"
 """A pool checks a connection with the first before it hands it out, and sends the second when it gets it back."""
 # Each row begins with its kind. They are joined here: MariaDB has no index on these tables.
 # Never a statement's text: it may hold a password. InnoDB's times are in the system's zone. What a standby
-# applies it takes up again after the move.
+# applies it takes up again after the move, and a prepared XA transaction outlasts its session.
 _SESSIONS = f"""SET time_zone = 'SYSTEM';
 SELECT 'session', ID, USER, HOST, COMMAND, COALESCE(TIME, 0) FROM information_schema.PROCESSLIST
  WHERE USER <> 'system user' AND COMMAND NOT LIKE 'Binlog Dump%' AND ID <> CONNECTION_ID();
@@ -19,14 +19,18 @@ SELECT 'innodb', trx_mysql_thread_id, trx_started, TIMESTAMPDIFF(SECOND, trx_sta
  FROM information_schema.INNODB_TRX;
 SELECT 'thread', PROCESSLIST_ID, THREAD_ID FROM performance_schema.threads WHERE PROCESSLIST_ID IS NOT NULL;
 SELECT 'begun', THREAD_ID, EVENT_ID FROM performance_schema.events_transactions_current
- WHERE STATE = 'ACTIVE' AND AUTOCOMMIT = 'NO';
+ WHERE STATE = 'ACTIVE' AND AUTOCOMMIT = 'NO' AND COALESCE(XA_STATE, '') NOT IN ('PREPARED', 'COMMITTED');
 SELECT 'last', THREAD_ID, EVENT_NAME FROM performance_schema.events_statements_current
  WHERE EVENT_NAME IN ('{PING}', '{ROLLBACK}')"""
+# Only the modes that a session asks for itself. Any statement takes the others, and MySQL leaves some of them behind.
 _LOCKS_BY_PLUGIN = """SELECT IF(LOCK_TYPE = 'User lock', 'user lock', 'table lock'), THREAD_ID
- FROM information_schema.METADATA_LOCK_INFO"""
+ FROM information_schema.METADATA_LOCK_INFO
+ WHERE LOCK_MODE RLIKE 'READ_ONLY|NO_WRITE|NO_READ_WRITE|BACKUP_(FTWRL|START|FLUSH|WAIT)'"""
 _LOCKS_BY_SCHEMA = """SELECT IF(OBJECT_TYPE IN ('USER LEVEL LOCK', 'LOCKING SERVICE'), 'user lock', 'table lock'),
  PROCESSLIST_ID FROM performance_schema.metadata_locks JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
- WHERE LOCK_STATUS = 'GRANTED'"""
+ WHERE LOCK_STATUS = 'GRANTED' AND (LOCK_TYPE RLIKE 'READ_ONLY|NO_WRITE|NO_READ_WRITE'
+  OR OBJECT_TYPE IN ('USER LEVEL LOCK', 'LOCKING SERVICE')
+  OR LOCK_TYPE = 'SHARED' AND OBJECT_TYPE IN ('GLOBAL', 'BACKUP LOCK'))"""
 # Not PLUGINS, which needs a temporary table on the volume.
 _HAS_PLUGIN = "SHOW TABLES FROM information_schema LIKE 'METADATA_LOCK_INFO'"
 _SWITCHED_ON = """SELECT NAME FROM performance_schema.setup_instruments
@@ -47,8 +51,13 @@ class Work(NamedTuple):
     identity: str
     seconds: int
 
+    @property
+    def holds_lock(self) -> bool:
+        """Whether it is a lock. The server does not know its age: ``seconds`` is the time since the last command."""
+        return self.identity == _LOCK
+
     def __str__(self) -> str:
-        return f"{self.name} ({self.seconds} s{', holds a lock' if self.identity == _LOCK else ''})"
+        return f"{self.name} ({self.seconds} s{', holds a lock' if self.holds_lock else ''})"
 
 
 class Answer(NamedTuple):
