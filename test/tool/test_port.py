@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import resource
 import signal
 import socket
 import threading
@@ -237,9 +238,10 @@ def test_a_select_1_inside_a_transaction_costs_it_no_time(site: Site, first: str
 
 
 def test_of_many_sessions_the_idle_ones_go_first_and_a_transaction_stays(site: Site) -> None:
-    site.configure(max_connections=200)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    site.configure(max_connections=2000)
     site.serve()
-    busy, *idle = (site.login() for _ in range(150))
+    busy, *idle = (site.login() for _ in range(1600))
     busy.query("INSERT INTO t VALUES (1)")
     site.db.node.sql("DO SLEEP(0.6)")
     with ThreadPoolExecutor() as pool:

@@ -34,7 +34,9 @@ _UNSEEN = (
     "without the plugin metadata_lock_info"
 )
 _NAMED = 5  # sessions in a message
-_MANY = 100  # sessions; to close more would lengthen the pause
+_MANY = 100  # sessions
+# To close more would lengthen the pause. To close them before makes each pool open all of its connections twice.
+_TOO_MANY = 1500
 # Seconds: a fifth of the action's timeout, which ocf:hadb:address allows for it.
 _LONGEST_THINNING = int(os.environ.get("OCF_RESKEY_CRM_meta_timeout", "60000")) / 5000  # noqa: SIM112
 _LONGEST_LOGIN, _LONGEST_LOGIN_AMONG_MANY = 1.0, 3.0  # s; a server that hangs serves no client meanwhile
@@ -85,8 +87,8 @@ class Drain:
         return bool(self._other_transactions)
 
     def thin_out(self) -> None:
-        """Of many sessions close the idle ones, and wait until the server is done with them. Clients work on."""
-        if len(self._sessions) <= _MANY:
+        """Of very many sessions close the idle ones, and wait until the server is done with them. Clients work on."""
+        if len(self._sessions) <= _TOO_MANY:
             return
         with self._asking(_LONGEST_THINNING):
             staying, before = self._connected(), math.inf
