@@ -201,7 +201,7 @@ def test_of_a_name_and_a_pillar():
     assert of_db2({"hostname": "db2.example.org", "digest": "0123"}) == snapshot(
         [
             "db2, name: expected host name db2; found db2.example.org. What to do: the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
-            "db2, pillar: expected the pillar that the master has (fingerprint ff0e2b3563d8eecb); found 0123. What to do: in the pillar's top.sls, give both nodes and the master (`salt-run config.get id`) the same hadb pillar; if the minions have a `pillarenv`, give the master the same",
+            "db2, pillar: expected the pillar that the master has (fingerprint 76361101c14fcc9f); found 0123. What to do: in the pillar's top.sls, give both nodes and the master (`salt-run config.get id`) the same hadb pillar; if the minions have a `pillarenv`, give the master the same",
         ]
     )
 
