@@ -51,6 +51,7 @@ def under_the_cloud(lab: Lab, directory: Path, times: int, tell: Callable[[str],
     left = events.left_over(lab)
     counts = {"boots": len(load.boots), "requests": len(load.answers), "failed": len(load.failed)}
     events.keep(
+        lab,
         events.SWITCHOVER,
         f"a cloud with {KOLLA} pools, and sessions with BEGIN and locks; writes stall in every tenth",
         pauses,
