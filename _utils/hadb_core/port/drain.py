@@ -133,7 +133,7 @@ class Drain:
         sockets.reset_waiting(self._listeners)
 
     def _others(self, seconds: int) -> list[Work]:
-        """Return the old work of clients that cannot be paused. A lock counts as old, as no try can wait for its end."""
+        """Return the old work of clients that cannot be paused. A lock counts as old: its age is not known."""
         return [one for one in self._other_transactions if one.seconds >= seconds or one.holds_lock]
 
     def _has_server(self) -> bool:
