@@ -27,7 +27,7 @@ _MYSQL_ROWS = """SELECT REQUESTING_ENGINE_TRANSACTION_ID, BLOCKING_ENGINE_TRANSA
 FROM performance_schema.data_lock_waits WHERE REQUESTING_ENGINE_TRANSACTION_ID = {}"""
 _MOST_ASKED = 25  # transactions of MySQL that wait longest, and as many rows that others wait for
 # Not PLUGINS, which needs a temporary table on the volume. That may be full.
-_MARIADB_LISTS_TABLES = "SHOW TABLES FROM information_schema LIKE 'METADATA_LOCK_INFO'"
+HAS_LOCK_PLUGIN = "SHOW TABLES FROM information_schema LIKE 'METADATA_LOCK_INFO'"
 _MARIADB_TABLES = """SELECT THREAD_ID, CONCAT_WS('.', TABLE_SCHEMA, NULLIF(TABLE_NAME, '')), LOCK_MODE, 1
 FROM information_schema.METADATA_LOCK_INFO WHERE LOCK_TYPE != 'User lock'"""
 # Each schema change holds the backup lock, which stops only schema changes. It is not the lock that stops commits.
@@ -66,7 +66,7 @@ def read(ask: Ask, version: str, listed: Mapping[int, Process]) -> Activity:
 
 
 def _locks(ask: Ask, is_mariadb: bool) -> list[Lock]:
-    if is_mariadb and not ask(_MARIADB_LISTS_TABLES):
+    if is_mariadb and not ask(HAS_LOCK_PLUGIN):
         return []
     rows = ask(_MARIADB_TABLES if is_mariadb else _MYSQL_TABLES)
     return [Lock(int(session), on, mode, is_granted == "1") for session, on, mode, is_granted in rows]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import NamedTuple
 
+from hadb_core.effects.db_activity import HAS_LOCK_PLUGIN
 from hadb_core.effects.db_session import DbSession
 
 PING, ROLLBACK = "statement/com/Ping", "statement/sql/rollback"
@@ -31,8 +32,6 @@ _LOCKS_BY_SCHEMA = """SELECT IF(OBJECT_TYPE IN ('USER LEVEL LOCK', 'LOCKING SERV
  WHERE LOCK_STATUS = 'GRANTED' AND (LOCK_TYPE RLIKE 'READ_ONLY|NO_WRITE|NO_READ_WRITE'
   OR OBJECT_TYPE IN ('USER LEVEL LOCK', 'LOCKING SERVICE')
   OR LOCK_TYPE = 'SHARED' AND OBJECT_TYPE IN ('GLOBAL', 'BACKUP LOCK'))"""
-# Not PLUGINS, which needs a temporary table on the volume.
-_HAS_PLUGIN = "SHOW TABLES FROM information_schema LIKE 'METADATA_LOCK_INFO'"
 _SWITCHED_ON = """SELECT NAME FROM performance_schema.setup_instruments
  WHERE ENABLED = 'YES' AND NAME IN ('transaction', 'wait/lock/metadata/sql/mdl');
 SELECT NAME FROM performance_schema.setup_consumers WHERE ENABLED = 'YES'"""
@@ -75,7 +74,7 @@ class Questions:
     """
 
     def __init__(self, server: DbSession) -> None:
-        has = {row[0].lower() for row in server.rows(f"{_HAS_PLUGIN};\n{_SWITCHED_ON}")}
+        has = {row[0].lower() for row in server.rows(f"{HAS_LOCK_PLUGIN};\n{_SWITCHED_ON}")}
         by_schema = _LOCKS_BY_SCHEMA if "wait/lock/metadata/sql/mdl" in has else ""
         locks = _LOCKS_BY_PLUGIN if "metadata_lock_info" in has else by_schema
         self._sql = f"{_SESSIONS};\n{locks}" if locks else _SESSIONS
