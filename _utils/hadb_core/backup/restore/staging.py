@@ -123,10 +123,8 @@ def replayed(
         yield replay
 
 
-def _copied(
-    backup: str, disk: room.Disk, meter: progress.Meter, below: str = ""
-) -> Iterator[tuple[str, int]]:
-    """Copy a directory of a backup, and yield name and size of each file as soon as it is whole."""
+def _copied(backup: str, disk: room.Disk, meter: progress.Meter, below: str = "") -> Iterator[str]:
+    """Copy a directory of a backup, and yield the name of each file as soon as it is whole."""
     with os.scandir(f"{backup}/{below}") as listing:
         entries = sorted((below + entry.name, entry.is_dir()) for entry in listing)
     for name, is_directory in entries:
@@ -134,13 +132,13 @@ def _copied(
             (disk.path / name).mkdir(mode=0o700)
             yield from _copied(backup, disk, meter, f"{name}/")
         else:
-            yield name, _copy(f"{backup}/{name}", f"{disk.path}/{name}", disk, meter)
+            _copy(f"{backup}/{name}", f"{disk.path}/{name}", disk, meter)
+            yield name
 
 
-def _copy(source: str, target: str, disk: room.Disk, meter: progress.Meter) -> int:
+def _copy(source: str, target: str, disk: room.Disk, meter: progress.Meter) -> None:
     with io.FileIO(source) as reader, io.FileIO(target, "w") as writer:
         os.fchmod(writer.fileno(), 0o660)
         while count := os.sendfile(writer.fileno(), reader.fileno(), None, _CHUNK):
             meter.add(count)
             disk.require()
-        return writer.tell()

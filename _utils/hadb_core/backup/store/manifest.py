@@ -8,7 +8,6 @@ import io
 import re
 import stat
 from collections.abc import Iterable, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +20,6 @@ from hadb_core.findings import first_few
 NAME = "hadb-backup.json"
 _NEEDED = {"node", "bytes", "server", "filesystem"}
 _CHUNK = 1 << 18  # bytes; they stay in the processor's cache
-_READERS = 2
 
 
 class Damaged(HadbError):
@@ -59,20 +57,9 @@ def damage(about: Mapping[str, Any]) -> list[str]:
     return [f"{one['database']}.{one['table']}: {one['why']}" for one in about.get("damaged") or ()]
 
 
-def checksums(folder: Path, files: Iterable[tuple[str, int]]) -> dict[str, str]:
-    """Read some files of a folder, given with their sizes. Large ones are read while the caller makes the next."""
-    readers, small, large = ThreadPoolExecutor(_READERS), {}, {}
-    try:
-        for name, size in files:
-            # Handing a small one over would take longer than reading it.
-            if size <= _CHUNK:
-                small[name] = _checksum(f"{folder}/{name}")
-            else:
-                large[name] = readers.submit(_checksum, f"{folder}/{name}")
-        found = small | {name: reading.result() for name, reading in large.items()}
-    finally:
-        readers.shutdown(wait=False, cancel_futures=True)
-    return {name: found[name] for name in sorted(found) if name != NAME}
+def checksums(folder: Path, names: Iterable[str]) -> dict[str, str]:
+    """Read some files of a folder, each as soon as it is named: a fresh copy is still in the kernel's cache then."""
+    return dict(sorted((name, _checksum(f"{folder}/{name}")) for name in names if name != NAME))
 
 
 def verify(folder: Path, found: Mapping[str, str] | None = None) -> bool:
@@ -117,10 +104,10 @@ def _without_rows(folder: Path) -> list[dict[str, str]]:
     ]
 
 
-def _files(folder: Path) -> Iterator[tuple[str, int]]:
+def _files(folder: Path) -> Iterator[str]:
     for place, name, status in sizes.files_below(str(folder)):
         if stat.S_ISREG(status.st_mode) or Path(place, name).is_file():
-            yield f"{place}/{name}".removeprefix(f"{folder}/"), status.st_size
+            yield f"{place}/{name}".removeprefix(f"{folder}/")
 
 
 def _checksum(path: str) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any, TypedDict
 
 from hadb_core.backup.servers import trial
@@ -20,7 +19,6 @@ Census = dict[str, dict[str, int | None]]
 # Up to so many rows are counted. The server's own estimate can be off by far, above all after a replay.
 _COUNTED, _NOT_TRIED = 1_000_000, -1
 _TIMEOUT = 600  # s
-_SESSIONS = 2  # each mostly waits for the disk, above all in a server that has just started
 _SESSION = "SET SESSION lock_wait_timeout = 1;\n"
 _TABLES = (
     "SELECT JSON_OBJECT('database', TABLE_SCHEMA, 'name', TABLE_NAME)"
@@ -97,20 +95,14 @@ def line(change: Change) -> str:
 
 def _counts(run_all: RunAll, socket: str, tables: list[dict[str, Any]]) -> dict[int, int]:
     """Return the rows by a table's place in the list. One that is damaged or locked is left out."""
-    statements = [
+    statements = (
         f"SELECT JSON_OBJECT('table', {number}, 'rows', COUNT(*)) FROM (SELECT 1 FROM"
         f" {db_sql.identifier(table['database'])}.{db_sql.identifier(table['name'])} LIMIT {_COUNTED}) AS first;\n"
         for number, table in enumerate(tables)
-    ]
+    )
     client = [*db_server.local_client(db_client.program(), socket), "--force"]
-
-    def share(first: int) -> list[dict[str, Any]]:
-        asked = _SESSION + "".join(statements[first::_SESSIONS])
-        said = run(run_all, client, stdin=asked, answers=ANY_ANSWER, timeout=_TIMEOUT)
-        return db_facts.rows(said.out, client[0])
-
-    with ThreadPoolExecutor(_SESSIONS) as sessions:
-        return {row["table"]: row["rows"] for rows in sessions.map(share, range(_SESSIONS)) for row in rows}
+    said = run(run_all, client, stdin=_SESSION + "".join(statements), answers=ANY_ANSWER, timeout=_TIMEOUT)
+    return {row["table"]: row["rows"] for row in db_facts.rows(said.out, client[0])}
 
 
 def _totals(tables: Mapping[str, int | None] | None) -> Totals | None:
