@@ -67,7 +67,8 @@ def units_masked(name: str, units: list[str] | None = None, before_adoption: boo
         A dry run then predicts what happens once an adoption has begun. It changes nothing in a real run.
 
     **Safety**: a server that runs under one of them is not stopped; the state fails and says how. It also fails
-    where Pacemaker starts the database by one of them; ``hadb.adopt`` takes such a pair over.
+    where Pacemaker starts the database by one of them, or has the volume in resources that are not hadb's;
+    ``hadb.adopt`` takes such a pair over.
 
     .. code-block:: yaml
 
@@ -80,6 +81,8 @@ def units_masked(name: str, units: list[str] | None = None, before_adoption: boo
         of_cluster = server_node.unit_of_cluster()
         if before_adoption and __opts__["test"]:
             of_cluster["needed"] = ""
+        else:
+            server_node.refuse_unadopted(here)
         return db_node.plan_units(server_node.units(here, units), **of_cluster)
 
     return _converge(here, name, plan, "No unit can start a database server")

@@ -17,6 +17,8 @@ include:
   - hadb.pillar
 {# With a faulty pillar nothing else is even rendered: the first state names all faults. #}
 {% if not salt["hadb.faults"]() %}
+{# First, because it stops the run on a node whose database is not hadb's. #}
+  - hadb.database.service
   - hadb.package
   - hadb.storage
   - hadb.database

@@ -28,6 +28,18 @@ def _parsed(cib: str) -> ElementTree.Element:
         raise Unreadable("cib.xml", str(error)) from error
 
 
+def _is_in_maintenance(root: ElementTree.Element) -> bool:
+    mode = root.find("configuration/crm_config//nvpair[@name='maintenance-mode']")
+    return mode is not None and mode.get("value", "").lower() in _ON
+
+
+def awaits_adoption(cib: str, vg: str, mount_point: str) -> bool:
+    """Return whether only resources that are not hadb's have the volume. An adoption begins with maintenance mode."""
+    root = _parsed(cib)
+    is_hadbs = root.find(f".//primitive[@id='{VOLUME}']") is not None
+    return not is_hadbs and not _is_in_maintenance(root) and owns_volume(cib, vg, mount_point)
+
+
 def started_by(cib: str, units: Collection[str]) -> str:
     """Return by which of some systemd units Pacemaker would start a resource now; ``""`` for none, and in maintenance mode.
 
@@ -35,8 +47,7 @@ def started_by(cib: str, units: Collection[str]) -> str:
         The saved configuration.
     """
     root = _parsed(cib)
-    mode = root.find("configuration/crm_config//nvpair[@name='maintenance-mode']")
-    if mode is not None and mode.get("value", "").lower() in _ON:
+    if _is_in_maintenance(root):
         return ""
     named = (
         f"{one.get('type', '').removesuffix('.service')}.service"

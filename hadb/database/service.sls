@@ -7,6 +7,7 @@ include:
 
 hadb database is started by Pacemaker only:
   dbnode.units_masked:
+    - failhard: True
     - require:
       - hadb: hadb pillar is valid
 {% endcall %}

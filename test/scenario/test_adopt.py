@@ -15,6 +15,7 @@ from scenario import budgets, results, sites
 from scenario.by_hand.build import KINDS, PASSWORD, build
 from scenario.client.writer import Writer
 from scenario.faults.faults import power_off_active
+from scenario.formula.salt_result import changed, failed, minions
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document
 from scenario.results import Result
@@ -52,6 +53,8 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
         assert any(one.startswith("group ") for one in foreseen["goes"]), foreseen
         assert any(one.startswith("volume group db-vg system ID: db") for one in foreseen["kept"]), foreseen
         assert _servers(lab) == servers and lab.epoch()
+        for states in minions(document(lab.apply())).values():
+            assert "hadb.adopt" in str(failed(states)) and not changed(states), states
 
         done = lab.verb(
             "salt-run",

@@ -12,9 +12,9 @@ from pathlib import Path
 from hadb_core import files
 from hadb_core.database import db_config, db_node
 from hadb_core.effects import places
-from hadb_core.errors import Unreadable
+from hadb_core.errors import Refused, Unreadable
 from hadb_core.host import Host
-from hadb_core.resources import CIB_FILE, started_by
+from hadb_core.resources import CIB_FILE, awaits_adoption, started_by
 
 _RUNTIME_UNITS = Path("/run/systemd/system")  # exists while systemd runs, sd_booted(3)
 _LOCAL_UNITS = Path("/etc/systemd/system")
@@ -53,6 +53,18 @@ def unit_of_cluster() -> db_node.ClusterUnit:
             (_RUNTIME_UNITS / f"{name}.d" / _PACEMAKER_DROP_IN).exists() for name in db_node.UNITS
         ),
     }
+
+
+def refuse_unadopted(host: Host) -> None:
+    """Raise Refused on a node of a cluster that was built by hand, until its adoption has begun."""
+    if not (cib := files.read(CIB_FILE)):
+        return
+    storage = host.document()["storage"]
+    if awaits_adoption(cib, storage["vg"], storage["filesystem"]["mount_point"]):
+        raise Refused(
+            "Pacemaker has the volume in resources that are not hadb's, so this node's files were left alone",
+            "`salt-run hadb.adopt NODE NODE` adopts a cluster that was built by hand",
+        )
 
 
 def mask(host: Host, unit: str | Sequence[str]) -> None:

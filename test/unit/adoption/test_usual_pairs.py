@@ -9,6 +9,7 @@ import xml.etree.ElementTree as ET
 import pytest
 from test_nothing_is_dropped import CIB, COROSYNC, adopted
 
+import documents
 from hadb_core.adoption import items, of_volume
 from hadb_core.corosync import corosync_conf
 from hadb_core.host import Host
@@ -142,3 +143,30 @@ def test_only_the_preview_looks_past_the_unit_by_which_pacemaker_starts_the_serv
     )
     states = load("_states/dbnode.py", host=Host(run_all=pytest.fail), opts={"test": test})
     assert states.units_masked("x", before_adoption=before_adoption)["result"] is result
+
+
+@pytest.mark.parametrize(
+    ("resource", "vg", "maintenance", "is_refused"),
+    [
+        ("p_lvm", "db-vg", "false", True),
+        ("p_lvm", "db-vg", "true", False),
+        ("p_lvm", "another", "false", False),
+        ("db-lvm", "db-vg", "false", False),
+    ],
+)
+def test_a_highstate_stops_on_a_pair_that_is_not_adopted(
+    monkeypatch, tmp_path, resource, vg, maintenance, is_refused
+):
+    (tmp_path / "cib.xml").write_text(
+        f"""<cib><configuration><crm_config><cluster_property_set>
+        <nvpair name="maintenance-mode" value="{maintenance}"/></cluster_property_set></crm_config>
+        <resources><primitive id="{resource}" class="ocf" type="LVM-activate">
+        <instance_attributes><nvpair name="vgname" value="{vg}"/></instance_attributes>
+        </primitive></resources></configuration></cib>"""
+    )
+    monkeypatch.setattr(server_node, "CIB_FILE", tmp_path / "cib.xml")
+    monkeypatch.setattr(server_node, "units", lambda *_: {})
+    host = Host(run_all=pytest.fail, document=documents.document)
+    states = load("_states/dbnode.py", host=host, opts={"test": True})
+    assert ("hadb.adopt" in states.units_masked("x")["comment"]) == is_refused
+    assert states.units_masked("x", before_adoption=True)["result"] is True
