@@ -314,8 +314,15 @@ class Pair:
         return str(work["found"]) if work else ""
 
     def drain(self, test: bool = False) -> None:
-        """Prepare the server for its stop. Raises HadbError while a long transaction runs."""
+        """Prepare the server for its stop. Raises HadbError while a long transaction runs, or may."""
         active = self._members.get(self.active)
+        if self.active and not active:
+            raise Refused(
+                f"nothing was moved: {self.active} does not answer, so a transaction, a backup or a restore there "
+                "could be cut off",
+                f"start its Salt minion, or run `salt-call --local pacemaker.move {self.passive}` there; "
+                "or force=True",
+            )
         if active and active.is_drained:
             # That was so when the command began, and counts once.
             active.is_drained = False
