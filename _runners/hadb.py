@@ -348,7 +348,9 @@ def check(cluster: str | None = None) -> dict[str, Any]:
         return _reported("hadb.check", unprepared, listing.of_sentences(lacking, MINION))
     document = master.document()
     remarks = [*account_faults.remarks(document["database"]), *map(str, cib_fencing.lone_level(document))]
-    if document["backup"].get("directory") and document["backup"]["log"]:
+    if not document["backup"].get("directory"):
+        remarks.append("hadb makes no backups; name a share in hadb:backup:directory (docs/howto/backup.md)")
+    elif document["backup"]["log"]:
         remarks += db_binlog.remarks(document["database"]["settings"])
     facts = master.with_ports_tried([*_PREFLIGHT, "top"])
     remarks += _of_neighbours(

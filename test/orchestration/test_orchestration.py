@@ -38,7 +38,7 @@ def test_a_new_site_is_told_to_sync_the_master_and_that_is_enough(site):
     assert name == "hadb master is ready" and "`salt-run saltutil.sync_all`" in told["comment"]
     checked = site.run("hadb.check")
     assert "only BMCs fence" in checked.data.pop("warnings")[0]
-    assert [one["code"] for one in checked.data.pop("findings")] == ["one-fencing-level"]
+    assert [one["code"] for one in checked.data.pop("findings")] == ["one-fencing-level", "pillar"]
     assert (checked.returncode, checked.data) == (0, {"pillar": "valid", "preflight": "passed"})
 
 

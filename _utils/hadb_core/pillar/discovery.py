@@ -161,6 +161,8 @@ def _without_cables(names: Sequence[str]) -> Iterator[str]:
     yield "    manage: false  # the site configures them itself"
     if len(names) == 1:
         yield "    # One network: when it fails, one node fences the other. A second link or a direct cable is better."
+    yield "  corosync:"
+    yield "    token: 3000  # ms; with the default for direct cables, a short stall of a switch would get a node fenced"
 
 
 def _storage(seen: Seen) -> Iterator[str]:

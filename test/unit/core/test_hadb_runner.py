@@ -336,6 +336,7 @@ LONE = (
     "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, "
     "the failover waits for manual confirmation. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
 )
+NO_BACKUPS = "hadb makes no backups; name a share in hadb:backup:directory (docs/howto/backup.md)"
 PROVEN = dict.fromkeys(proofs.TOPICS.keys() - {"sbd"}, "proven") | {"warnings": LONE}
 
 
@@ -516,9 +517,15 @@ def test_an_old_master_is_told_before_its_pillar_is_judged(master):
 
 def test_the_check_lets_good_nodes_pass(master):
     master.facts = whole()
-    assert said(master.runner.check()) == {"pillar": "valid", "preflight": "passed", "warnings": [LONE]}
+    assert said(master.runner.check()) == {
+        "pillar": "valid",
+        "preflight": "passed",
+        "warnings": [LONE, NO_BACKUPS],
+    }
     topics = ["system", "luns", "sbd", "bmc", "cipher_zero", "configuration", "settings", "top", "unbuilt"]
     assert master.topics == [[topics]]
+    master.pillar["hadb"]["backup"] = {"directory": "/backup"}
+    assert master.runner.check()["warnings"] == [LONE]
 
 
 def test_the_check_warns_of_other_minions_with_this_pillar_and_of_a_top_file_without_the_formula(master):
@@ -527,7 +534,7 @@ def test_the_check_warns_of_other_minions_with_this_pillar_and_of_a_top_file_wit
     }
     ours, others = frozenset({"db1", "db2"}), frozenset({"db3", "db4"})
     master.with_a_pillar = {"db1": ours, "db10": ours, "salt_master": ours, "db3": others}
-    _, pillar, modules = master.runner.check()["warnings"]
+    *_, pillar, modules = master.runner.check()["warnings"]
     assert "minions that are no nodes: db10. " in pillar
     assert modules.startswith("db2, modules: the top file names it only in prod")
 
@@ -557,7 +564,8 @@ def test_the_check_names_what_speaks_against_going_on(master):
         {
             "pillar": "valid",
             "warnings": [
-                "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, the failover waits for manual confirmation. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)"
+                "cluster, one-fencing-level: only BMCs fence: when a server loses its power together with its BMC, the failover waits for manual confirmation. What to do: add hadb:fencing:sbd (docs/howto/sbd.md)",
+                "hadb makes no backups; name a share in hadb:backup:directory (docs/howto/backup.md)",
             ],
             "preflight": "db1, name: expected host name db1; found web1. What to do: the key under hadb:nodes must be what `uname -n` prints; rename one of the two",
             "retcode": 1,
@@ -597,7 +605,7 @@ def test_scripts_get_silent_minions_and_a_stopped_database_as_data(master):
 def test_scripts_get_what_the_check_finds_as_data(master):
     master.facts = whole()
     master.facts["db1"]["system"]["hostname"] = "web1"
-    wrong_name, lone_level = master.runner.check()["findings"]
+    wrong_name, lone_level, _ = master.runner.check()["findings"]
     assert wrong_name == {
         "code": "name",
         "severity": "error",
