@@ -6,24 +6,21 @@ One pair of containers grows from a small site to ten times its size. The table 
 from __future__ import annotations
 
 import argparse
-import re
 import shlex
 import sys
 import time
 from collections.abc import Iterable
-from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
 import pages
-from scenario import file_server, long_run, results
+from scenario import containers, file_server, long_run, results
 from scenario.cloud import events
 from scenario.formula import pillars, released
 from scenario.lab import ORCHESTRATION_SECONDS, Lab
 from scenario.session import build, down
 
 from bench import document
-from bench.native import containers
 from bench.stand import machine
 from hadblab import ssh
 
@@ -79,7 +76,7 @@ SMALL, TENFOLD = Site(10, 50, 20_000, 10), Site(100, 500, 200_000, 100)
 MANY_ACCOUNTS = TENFOLD._replace(accounts=300)
 
 PING = Command("`test.ping`", "salt db* test.ping")
-# A finding is a result too, and containers have no paths to a SAN.
+# A finding is a result too.
 STATUS = _runner("status", codes=(0, 1))._replace(says="can take over")
 VERIFY = _runner("verify", codes=(0, 1))._replace(says="clients:\n    proven")
 ORCH = Command(
@@ -240,21 +237,13 @@ def _keep(name: str, bench: Bench, tables: str, is_of_checkout: bool = True) -> 
     return list(bench.failed.values())
 
 
-def _formula(commit: str) -> Path:
-    """Return the containers' formula. Its first look leaves the LUNs out too, or each run would have work to do."""
-    folder = containers.formula(_FOLDER / "formula", commit)
-    due = folder / "_utils/hadb_core/orch/due.py"
-    due.write_text(re.sub(r'"(luns|volume)", ', "", due.read_text(encoding="utf-8")), encoding="utf-8")
-    return folder
-
-
 def _in_containers(commit: str) -> list[str]:
     backup = file_server.PILLAR["hadb:backup"]
     # No copy by the timer while another command is timed.
     lab = containers.described(
         _FOLDER, {"hadb:backup": backup | {"offsite": backup["offsite"] | {"every": 86400}}}
     )
-    with released.in_place(_formula(commit)):
+    with released.in_place(released.copy(_FOLDER / "formula", commit)):
         try:
             containers.start(lab)
             file_server.give_keys(lab)

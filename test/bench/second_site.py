@@ -12,12 +12,10 @@ from statistics import median
 
 from scenario import long_run, results
 from scenario.cloud import events
-from scenario.formula import released
 from scenario.session import down
 from scenario.site_pair import Sites
 from scenario.stage import home_of
 
-from bench.native import containers
 from bench.peer import data, sysbench
 from bench.peer.clients import Login
 from bench.peer.programs import Programs
@@ -85,14 +83,13 @@ def main(rounds: int = _ROUNDS) -> None:
     long_run.prepare("native")
     folder = results.BUILD / "second-site"
     sites = Sites(folder)
-    with released.in_place(containers.formula(folder / "formula")):
-        try:
-            sites.start()
-            sites.build()
-            print("pause in seconds:", report(pauses(sites, rounds)))
-            print("transactions a second:", report(throughput(sites, rounds, long_run.progress())))
-        finally:
-            down(sites.lab)
+    try:
+        sites.start()
+        sites.build()
+        print("pause in seconds:", report(pauses(sites, rounds)))
+        print("transactions a second:", report(throughput(sites, rounds, long_run.progress())))
+    finally:
+        down(sites.lab)
 
 
 if __name__ == "__main__":

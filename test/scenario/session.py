@@ -25,7 +25,7 @@ def from_snapshot(lab: Lab, *words: str) -> Session:
     words
         As for :func:`up`.
     """
-    prefix = f"shards-{sites.chosen().name}-"
+    prefix = f"shards-{sites.as_played().name}-"
     suffix = f"-{_mark_of(lab)}"
     for old in lab.run.snapshots.glob(f"{prefix}*"):
         if not old.name.endswith(suffix):
@@ -101,7 +101,7 @@ class Session:
         elif is_kept:
             self.state = "unknown" if faults(lab) else CONVERGED
         else:
-            sites.chosen().prepared(lab)
+            sites.as_played().prepared(lab)
             self.lab.verb("snapshot", names.format(BLANK))
             self.state = BLANK
 

@@ -11,10 +11,9 @@ import time
 
 import certificates
 import pymysql
-from bench.native import containers
 
 from hadblab import ssh
-from scenario import debian, two_clusters
+from scenario import containers, debian, two_clusters
 from scenario.at_once import of_each
 from scenario.client import network
 from scenario.cloud import events

@@ -9,14 +9,14 @@ import json
 import os
 import sys
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from pages import filled
 
 from hadblab import bmc, topology_file
-from scenario import debian, file_server
+from scenario import containers, debian, file_server
 from scenario.faults import (
     booted,
     faults_checks,
@@ -305,9 +305,27 @@ def chosen() -> Site:
     return known[name]
 
 
+def _in_containers(site: Site) -> Site:
+    def wired(doc: dict[str, Any]) -> None:
+        site.wired(doc)
+        containers.wire(doc)
+
+    def prepared(lab: Lab) -> None:
+        containers.stand_in(lab)
+        site.prepared(lab)
+
+    pillar = {**containers.WITHOUT_A_SAN, **site.pillar}
+    return replace(site, name=f"containers-{site.name}", wired=wired, pillar=pillar, prepared=prepared)
+
+
+def as_played() -> Site:
+    """Return the chosen site as the lab has it: on kernels of its own, or in containers."""
+    return _in_containers(chosen()) if os.environ.get(containers.CHOSEN) else chosen()
+
+
 def chosen_lab() -> Lab:
     """Return the lab with the chosen site's pillar and topology."""
-    site = chosen()
+    site = as_played()
     if site is SITES[0]:
         return Lab()
     pillar = RESULTS / site.name / "pillar.sls"

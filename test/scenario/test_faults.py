@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from scenario import causes, sites
-from scenario.faults import scenarios
+from scenario.faults import needs, scenarios
 from scenario.functions.function_table import AFTER_ALL_FAULTS
 from scenario.lab import ORCHESTRATION_SECONDS, Lab, document
 from scenario.results import Result
@@ -27,6 +27,8 @@ def test_invariants_hold(
 ) -> None:
     if features := sites.chosen().rules_out(scenario):
         pytest.skip(f"the fault has another outcome with {', '.join(features)}")
+    if converged.has_containers and scenario.name in needs.NOT_IN_CONTAINERS:
+        pytest.skip("containers cannot have this fault")
     # Until the verdict is known: whatever ends this test, the next one starts from the snapshot.
     session.touched()
     ask = partial(causes.ask, converged) if scenarios.EVERYTHING else None

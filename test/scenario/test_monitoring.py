@@ -14,14 +14,12 @@ from pathlib import Path
 import dashboard
 import pytest
 import yaml
-from bench.native import containers
 
 from hadb_core import space
 from hadb_core.effects import sizes
 from hadblab import ssh
-from scenario import debian, prometheus, results, two_clusters
+from scenario import containers, debian, prometheus, results, two_clusters
 from scenario.at_once import of_each
-from scenario.formula import released
 from scenario.formula.salt_result import failed, orchestration
 from scenario.lab import CHECKOUT, UP_SECONDS, Lab, document
 from scenario.session import down
@@ -51,31 +49,30 @@ def labs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Labs]:
     folder = results.BUILD / "monitoring"
     topology, pillar, both = _described(folder)
     lab = both[NORTH]
-    with released.in_place(containers.formula(folder / "formula")):
-        lab.verb("down")
-        try:
-            lab.verb(
-                "up", f"--topology={topology}", f"--pillar={pillar}", "--no-state-events", timeout=UP_SECONDS
+    lab.verb("down")
+    try:
+        lab.verb(
+            "up", f"--topology={topology}", f"--pillar={pillar}", "--no-state-events", timeout=UP_SECONDS
+        )
+        of_each(list(both), lambda name: _build(name, both[name]))
+        _back_up(lab)
+        of_each(list(both), lambda name: _export(both[name]))
+        targets = [
+            f"{node['address']}:{port}"
+            for one in both.values()
+            for node in one.pillar["nodes"].values()
+            for port in _EXPORTERS.values()
+        ]
+        with prometheus.running(lab, targets, tmp_path_factory.mktemp("prometheus")):
+            until(
+                lambda: prometheus.value(lab, "sum(up)") == len(targets),
+                _TOLD,
+                lambda: f"silent: {prometheus.asked(lab, 'up == 0')}",
+                poll=3,
             )
-            of_each(list(both), lambda name: _build(name, both[name]))
-            _back_up(lab)
-            of_each(list(both), lambda name: _export(both[name]))
-            targets = [
-                f"{node['address']}:{port}"
-                for one in both.values()
-                for node in one.pillar["nodes"].values()
-                for port in _EXPORTERS.values()
-            ]
-            with prometheus.running(lab, targets, tmp_path_factory.mktemp("prometheus")):
-                until(
-                    lambda: prometheus.value(lab, "sum(up)") == len(targets),
-                    _TOLD,
-                    lambda: f"silent: {prometheus.asked(lab, 'up == 0')}",
-                    poll=3,
-                )
-                yield both
-        finally:
-            down(lab)
+            yield both
+    finally:
+        down(lab)
 
 
 def test_healthy_clusters_raise_no_alert_and_their_exporters_log_in(labs: Labs) -> None:

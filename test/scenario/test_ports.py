@@ -8,9 +8,8 @@ from __future__ import annotations
 import re
 
 import pytest
-from bench.native import containers
 
-from scenario import results
+from scenario import containers, results
 from scenario.formula import digest
 from scenario.formula.salt_result import failed, orchestration
 from scenario.lab import Lab, document

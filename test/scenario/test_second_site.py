@@ -8,13 +8,11 @@ import re
 import time
 
 import pytest
-from bench.native import containers
 
 from hadb_core.sites import state
 from scenario import results
 from scenario.at_once import of_each
 from scenario.cloud import events
-from scenario.formula import released
 from scenario.session import down
 from scenario.site_pair import PATIENCE, Sites
 from scenario.stage import home_of
@@ -42,13 +40,12 @@ _STEPS = {
 def sites(request):
     folder = results.BUILD / "second-site"
     made = Sites(folder, request.param)
-    with released.in_place(containers.formula(folder / "formula")):
-        try:
-            made.start()
-            made.build()
-            yield made
-        finally:
-            down(made.lab)
+    try:
+        made.start()
+        made.build()
+        yield made
+    finally:
+        down(made.lab)
 
 
 def switchover(sites, chance):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable
 from contextlib import nullcontext
 from functools import partial
@@ -10,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from scenario import budgets, file_server
+from scenario import budgets, file_server, sites
 from scenario.at_once import of_each
 from scenario.faults import faults_sbd
 from scenario.faults.faults import switch_over_unrefused
@@ -28,7 +29,9 @@ pytestmark = pytest.mark.upgrade
 
 # `make faults` has a shard on Debian 12 too.
 _ON = " on Debian 12" if os.environ.get("DISTRO") == "debian12" else ""
-_WITH_ALL = faults_sbd.WITH_SBD | file_server.PILLAR
+# That site's own pillar names the stock agent, which test_upgrade_access.py takes through the upgrade.
+_REDFISH = {"hadb:fencing": {"protocol": "redfish"}} if sites.chosen().name == "redfish" else {}
+_WITH_ALL = _REDFISH | faults_sbd.WITH_SBD | file_server.PILLAR
 # Whatever is restarted has another process. Of Salt's minion the first one: the others are its jobs.
 _PROCESSES = """
 for name in mariadbd mysqld corosync pacemakerd; do echo "$name $(pidof $name)"; done
@@ -37,7 +40,7 @@ echo "boot $(cat /proc/sys/kernel/random/boot_id)"
 """
 
 
-@pytest.fixture(scope="module", params=released.COMMITS)
+@pytest.fixture(scope="module", params=(released.FORMAT_1, released.COMMITS[-1]))
 def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The formula of an earlier release."""
     try:
@@ -47,7 +50,7 @@ def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 
 
 @needs_blank
-def test_cluster_of_the_release_before_is_taken_over(
+def test_cluster_of_an_earlier_release_is_taken_over(
     release: Path, blank: Lab, session: Session, record: Callable[[Result], None]
 ) -> None:
     session.touched()
@@ -69,7 +72,7 @@ def test_the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored(
     blank: Lab, session: Session, record: Callable[[Result], None], tmp_path
 ) -> None:
     session.touched()
-    backup = _build_with_all(blank, released.unpack(tmp_path, "aa3cc832"))
+    backup = _build_with_all(blank, released.unpack(tmp_path, released.FORMAT_2))
     hold(blank, Scenario(f"upgrade from aa3cc832 with sbd{_ON}", make_sbd_safe), record)
     _restore_from_off_site(blank, backup)
 
@@ -81,10 +84,13 @@ def test_a_cluster_with_sbd_and_backups_goes_up_and_back(
     session.touched()
     release = released.unpack(tmp_path / released.COMMITS[-1], released.COMMITS[-1])
     backup = _build_with_all(blank, release)
+    dump = _leave_a_safety_dump(blank, release, backup)
     act = partial(_upgrade_and_back, release=release)
     hold(blank, Scenario(f"upgrade from {release.name} and back, with sbd{_ON}", act), record)
     build(blank)
     _restore_from_off_site(blank, backup)
+    undone = blank.runner("restore", dump, "undo=True", "replace=True")
+    assert "error" not in undone and in_glance(blank, "SELECT id FROM nova_api.dumped") == "7", undone
 
 
 def _build_with_all(lab: Lab, release: Path) -> str:
@@ -99,6 +105,15 @@ def _build_with_all(lab: Lab, release: Path) -> str:
         in_glance(lab, "INSERT INTO kept VALUES (2)")
         assert "Saved snapshot" in lab.runner("offsite")["result"]
     return backup
+
+
+def _leave_a_safety_dump(lab: Lab, release: Path, backup: str) -> str:
+    """Let a release restore one database from before it got a table, and return the dump that has that table."""
+    in_glance(lab, "CREATE TABLE nova_api.dumped (id INT PRIMARY KEY) SELECT 7 AS id")
+    with released.in_place(release):
+        restored = lab.runner("restore", backup, "database=nova_api", "replace=True")
+    assert not in_glance(lab, "SHOW TABLES FROM nova_api"), restored
+    return re.findall(r"nova_api-before-[\w-]+\.sql", str(restored))[0]
 
 
 def _restore_from_off_site(lab: Lab, backup: str) -> None:
@@ -127,6 +142,8 @@ def _upgrade_and_back(stage: Stage, release: Path) -> None:
     _upgrade(stage, release)
     with released.in_place(release):
         build(stage.lab)
+        # As the manual says for Redfish.
+        of_each(stage.lab.nodes, lambda node: stage.lab.ask(node, "rm -rf /etc/hadb/redfish"))
         stage.wait_told("OK: ")
     assert _processes(stage.lab) == running, "something was restarted on the way back"
 
@@ -140,17 +157,16 @@ def _upgrade(stage: Stage, release: Path) -> None:
         assert "so nothing was changed: `salt-run hadb.check db" in str(told), told
     build(lab)
     assert _processes(lab) == running, "something was restarted by the upgrade"
-    before_1_0, before_1_1 = release.name in released.BEFORE_1_0, release.name in released.BEFORE_1_1
+    is_format_1 = release.name == released.FORMAT_1
     changed = released.differences(configured, _settings(lab))
     assert released.unannounced(changed) == []
-    assert before_1_0 or all(released.SINCE_1_0.search(line) for line in changed), changed
-    assert before_1_1 or not changed, changed
+    assert is_format_1 or not changed, changed
     told = document(
         lab.verb("salt-run", "--out=json", AFTER_ALL_FAULTS, check=False, timeout=ORCHESTRATION_SECONDS)
     )
     assert (told["result"], told["changed"]) == ("ok", []), told
     stage.wait_told("OK: ")
-    has_conflicts = before_1_1 and _has_snapshots(stage)
+    has_conflicts = is_format_1 and _has_snapshots(stage)
     # The race is about a default of MariaDB's.
     is_mariadb = lab.database["flavour"] == "mariadb"
     if is_mariadb:
@@ -158,9 +174,9 @@ def _upgrade(stage: Stage, release: Path) -> None:
             update_concurrently(stage)
     online = lab.runner("pending", "apply=True")
     assert "outage" not in online and "error" not in online, online
-    assert ("innodb_io_capacity" in online["online"]) == (release.name in released.BEFORE_1_2), online
-    # Releases before 1.0 had the server's own 25, as today's has.
-    assert ("innodb_buffer_pool_dump_pct" in online["online"]) != before_1_0, online
+    assert ("innodb_io_capacity" in online["online"]) == is_format_1, online
+    # That release had the server's own 25, as today's has.
+    assert ("innodb_buffer_pool_dump_pct" in online["online"]) != is_format_1, online
     if is_mariadb:
         update_concurrently(stage)
     assert _processes(lab) == running, "something was restarted by the settings"

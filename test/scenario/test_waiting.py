@@ -15,12 +15,10 @@ from pathlib import Path
 
 import pymysql
 import pytest
-from bench.native import containers
 
-from scenario import results
+from scenario import containers, results
 from scenario.client import network
 from scenario.cloud import events, plane, users
-from scenario.formula import released
 from scenario.session import build, down
 from scenario.wait import until
 
@@ -46,15 +44,14 @@ def cloud():
     folder = results.BUILD / "waiting"
     more = {"hadb:backup": {"directory": "/backup"}, "hadb:database:settings:max_connections": _CONNECTIONS}
     lab = containers.described(folder, more)
-    with released.in_place(containers.formula(folder / "formula")):
-        try:
-            containers.start(lab)
-            build(lab)
-            with plane.running(lab, folder / "cloud", print) as running:
-                assert "error" not in (made := lab.runner("backup")), made
-                yield running
-        finally:
-            down(lab)
+    try:
+        containers.start(lab)
+        build(lab)
+        with plane.running(lab, folder / "cloud", print) as running:
+            assert "error" not in (made := lab.runner("backup")), made
+            yield running
+    finally:
+        down(lab)
 
 
 def _cut(connection):

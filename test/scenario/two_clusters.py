@@ -11,6 +11,7 @@ from typing import Any
 import yaml
 
 from hadblab import topology_file
+from scenario import containers
 from scenario.formula.pillars import More, text
 from scenario.lab import PILLAR, Lab
 from scenario.sites import TOPOLOGY
@@ -42,8 +43,7 @@ def topology() -> dict[str, Any]:
 def of_containers() -> tuple[dict[str, Any], list[dict[str, str]]]:
     """Return that topology with containers as nodes, and what the south's pillar has to say of its LUNs then."""
     machines = topology()
-    for node in machines["nodes"].values():
-        node["container"] = node["role"] == "node"
+    containers.wire(machines)
     # A cluster of containers takes two LUNs.
     lun = machines["luns"][0]
     machines["luns"] = [

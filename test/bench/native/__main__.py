@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from scenario import debian, long_run
+from scenario import containers, debian, long_run
 from scenario.cloud.events import ready
 from scenario.formula import pillars, released
 from scenario.lab import Lab
@@ -19,7 +19,7 @@ from scenario.session import build, down, patient
 from bench import results
 from bench.against.report import TODAY
 from bench.against.sides import boot
-from bench.native import containers, cuts, report, switchovers
+from bench.native import cuts, report, switchovers
 from bench.native.loads import POOL, PRODUCTION, SMALL
 from bench.native.report import CLOUD, CUTS, EVENTS, GALERA, LARGE, MYSQL, RELEASE, THROUGHPUT
 from bench.native.turns import Turns
@@ -51,7 +51,7 @@ class Bench:
         self._cases, self._rounds, self._tell = cases, range(1, rounds + 1), long_run.progress()
         self._about = {RELEASE: commit} if commit else {}
         sides = {RELEASE: commit, TODAY: ""} if commit else {TODAY: ""}
-        self._formulas = {side: containers.formula(_DIRECTORY / side, of) for side, of in sides.items()}
+        self._formulas = {side: released.copy(_DIRECTORY / side, of) for side, of in sides.items()}
 
     def run(self) -> list[str]:
         """Measure the cases, and return the problems. Raises LabError or AssertionError."""

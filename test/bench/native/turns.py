@@ -25,8 +25,6 @@ from bench.peer.clients import Login
 from bench.peer.galera import Galera
 from bench.peer.ours import Ours
 from bench.peer.programs import Programs
-from hadblab import power
-from hadblab.run import run as run_command
 
 _THREADS, _SYSBENCH_WARM, _SYSBENCH_MEASURED = 8, 2, 5  # the last two in s
 _AROUND = 0.5  # s before a pause from which a failed transaction counts as its own
@@ -61,7 +59,7 @@ class Turns:
                         kibibytes = map(int, lab.ask(active, _PSS).stdout.split()[1::3])
                         self._note(f"{MEMORY}/{side}", round(sum(kibibytes) / 1024, 1))
                     began = clients.wait_warm(active)
-                    self._strike(self._ours, event, active)
+                    strike.act(lab, self._ours, event, active)
                     gap = run.longest_wait(clients, began)
                     if event is SWITCHOVER and self._load is not SMALL:
                         self._note(f"{BACK}/{side}", clients.recovery(began, gap.start))
@@ -96,7 +94,7 @@ class Turns:
                         proxy.close()
                         proxy.enter_context(galera.serving(FAST))
                         began = clients.wait_warm(writer)
-                        self._strike(galera, event, writer)
+                        strike.act(self._lab, galera, event, writer)
                         self._outage(event, GALERA, clients, run.longest_wait(clients, began), [])
                         if event is FROZEN:
                             self._lab.verb("power", writer, "off")
@@ -121,12 +119,6 @@ class Turns:
 
     def _clients(self, login: Login, side: str) -> AbstractContextManager[Clients]:
         return Clients(self._lab, login, self._load, self._directory / f"clients-{side}.jsonl").counted()
-
-    def _strike(self, side: Ours | Galera, event: Fault, node: str) -> None:
-        if event is FROZEN:
-            # This machine's kernel would go on answering for a frozen container.
-            run_command(power.load(str(self._lab.run.root), node)[0].unplug)
-        strike.act(self._lab, side, event, node)
 
     def _outage(self, event: Fault, side: str, clients: Clients, gap: Gap, actions: Sequence[Span]) -> None:
         parts = steps.of_outage(gap, actions, is_planned=event is SWITCHOVER and side != FLOOR)

@@ -226,11 +226,14 @@ def switch(run: RunDir, name: str, action: str) -> None:
 
 
 def freeze(run: RunDir, name: str, *, frozen: bool) -> None:
-    """Stop a node's kernel in its tracks, or let it go on.
+    """Stop a node's kernel in its tracks, or let it go on. A container's cards stay down until its next boot.
 
     :raises LabError: the node is off.
     """
     node = power.load(str(run.root), name)[0]
+    if frozen and node.unplug:
+        # This machine's kernel would go on answering for it.
+        run_command(node.unplug)
     if not (kernel.freeze(node) if frozen else kernel.thaw(node)):
         raise LabError(f"{name} is off")
     events.append(run.events, "freeze" if frozen else "thaw", node=name)

@@ -14,7 +14,7 @@ import tarfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from hadblab import ssh
+from hadblab import ssh, without_san
 from hadblab.rundir import RunDir, write_json
 from hadblab.seed_salt import FORMULA, WRITE_PILLAR
 from hadblab.topology import Topology
@@ -48,12 +48,19 @@ def had_pillar(pushed: Path) -> bool:
     return pushed.exists() and json.loads(pushed.read_text()).get("pillar", _NONE) != _NONE
 
 
-def pack(checkout: Path) -> bytes:
+def pack(checkout: Path, *, for_containers: bool = False) -> bytes:
     """Return the formula's trees as a tar archive, owned by root."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         for path in _files(checkout, _TREES):
-            archive.add(path, str(path.relative_to(checkout)), recursive=False, filter=_as_root)
+            entry, data = (
+                _as_root(archive.gettarinfo(path, str(path.relative_to(checkout)))),
+                path.read_bytes(),
+            )
+            if for_containers:
+                data = without_san.content(entry.name, data)
+            entry.size = len(data)
+            archive.addfile(entry, io.BytesIO(data))
     return buffer.getvalue()
 
 
@@ -79,7 +86,8 @@ def _push(
 ) -> None:
     master = topology.master.name
     if "formula" in changed:
-        ssh.send(run, master, pack(CHECKOUT), "sh", "-c", _SWAP)
+        packed = pack(CHECKOUT, for_containers=any(node.container for node in topology.nodes.values()))
+        ssh.send(run, master, packed, "sh", "-c", _SWAP)
         progress("formula pushed to the master")
     if "pillar" in changed:
         data = pillar.read_bytes() if pillar.exists() else _NO_PILLAR

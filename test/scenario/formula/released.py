@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import tarfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -14,22 +15,17 @@ from xml.etree import ElementTree
 
 from scenario.lab import CHECKOUT
 
-BEFORE_1_0 = ("90c44c6", "1c51678")
-BEFORE_1_1 = (*BEFORE_1_0, "0859e13")
-BEFORE_1_2 = (*BEFORE_1_1, "aa3cc832")
-COMMITS = (*BEFORE_1_2, "93bbbd37", "e1c597b7")  # the last two are 1.2.0 and 1.3.0
+FORMAT_1, FORMAT_2 = "90c44c6", "aa3cc832"
+"""Releases that build a cluster of that format."""
+COMMITS = (FORMAT_1, "1c51678", "0859e13", FORMAT_2, "93bbbd37", "e1c597b7")  # the last is 1.3.0
 # The lab's front end pushes the formula of this folder instead of its own.
 _FORMULA = "HADB_LAB_FORMULA"
 _TREES = ("hadb", "_*")
 
-HEALTH_RULE = "/loc-db-health"
-STOP_ORDER = r"/ord-stop-vip-|/ord-vip-[^/]+: .* symmetrical=false"
-SINCE_1_0 = re.compile(f"{HEALTH_RULE}|{STOP_ORDER}")
-"""All that an upgrade from 1.0.0 changes in the cluster's configuration: these constraints, and their ids in hadb's tag."""
 # What an upgrade from before 1.0.0 changes in the cluster's configuration, as a pattern of its line in :func:`differences`, and the changelog's words.
 CHANGES = {
-    HEALTH_RULE: "`loc-db-health`",
-    STOP_ORDER: "`ord-stop-vip-NAME`",
+    "/loc-db-health": "`loc-db-health`",
+    r"/ord-stop-vip-|/ord-vip-[^/]+: .* symmetrical=false": "`ord-stop-vip-NAME`",
     r"/ord-vip-[^/]+: .* kind=Mandatory .* -> .* kind=Optional ": "the order of an address and the server is optional",
     r"-transition-delay: absent -> ": "a lost node is dealt with after a tenth of a second",
     r"/vip-[^/]+-meta_attributes(/.*migration-threshold)?: absent -> ": "an address has the migration-threshold INFINITY",
@@ -51,6 +47,16 @@ def unpack(folder: Path, commit: str, checkout: Path = CHECKOUT, trees: Sequence
         raise NotThereError(f"commit {commit} is not in this clone; fetch it with `git fetch --unshallow`")
     with tarfile.open(fileobj=BytesIO(done.stdout)) as archive:
         archive.extractall(folder, filter="data")
+    return folder
+
+
+def copy(folder: Path, commit: str = "") -> Path:
+    """Fill a folder anew with the formula of a commit, or with the checkout's as it is now, and return it."""
+    shutil.rmtree(folder, ignore_errors=True)
+    if commit:
+        return unpack(folder, commit)
+    for tree in (one for pattern in _TREES for one in CHECKOUT.glob(pattern)):
+        shutil.copytree(tree, folder / tree.name, ignore=shutil.ignore_patterns("__pycache__"))
     return folder
 
 

@@ -41,6 +41,15 @@ class Report:
             found.append(f"hadb.why has missed {len(missed)} of {len(asked)} causes; a tenth is allowed")
         return found
 
+    def of_other_code(self) -> list[str]:
+        """Return the shards whose result in this release is of other code."""
+        return [name for name, one in self._own.items() if one.product != self._product]
+
+    def on_this_code(self) -> str:
+        """Return how many shards have passed on this very code, as a sentence."""
+        passed = [one for one in self._own.values() if one.product == self._product and not one.failures]
+        return f"{len(passed)} of {len(self._shards)} shards have passed on the code with the hash {self._product}."
+
     def summary(self) -> str:
         """Return the counts of this release in a few sentences. They do not depend on the checkout's code."""
         passed = [one for one in self._own.values() if not one.failures]
@@ -64,7 +73,7 @@ class Report:
         asked, missed = self._causes()
         cases = fault_cases.coverage(case for one in played for case in one.cases)
         parts = [
-            f"{self.summary()} The product's hash is {self._product}.",
+            f"{self.summary()} {self.on_this_code()}",
             self.of_shards(),
             _table_if_any(("failed try", "code", "failure"), list(self._failures())),
             f"{cases}.",

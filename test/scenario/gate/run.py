@@ -13,14 +13,17 @@ from pathlib import Path
 
 import steps
 
-from scenario import product, results
+from scenario import containers, product, results
 from scenario.gate.shards import Shard
 from scenario.gate.tries import Try
 from scenario.lab import CHECKOUT, commit
 
 _REPORTS = CHECKOUT / "build/faults"
 # What a caller's shell has of these would make the shard another one.
-_CLEARED = ("SITE", "DISTRO", "SALT", "PYTEST_ADDOPTS", "HADB_RELEASE", "HADB_SCENARIO_KEEP", "PYTHONPATH")
+_CLEARED = (
+    *("SITE", "DISTRO", "SALT", containers.CHOSEN),
+    *("PYTEST_ADDOPTS", "HADB_RELEASE", "HADB_SCENARIO_KEEP", "PYTHONPATH"),
+)
 
 
 def lacking(shard: Shard) -> str:

@@ -1,12 +1,12 @@
-"""The table of shards. Each takes about half an hour on two cores, and needs no other one to have run."""
+"""The table of shards. Each takes up to half an hour on two cores, and needs no other one to have run."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from scenario import containers
 from scenario.faults import (
-    faults,
     faults_address,
     faults_bmc,
     faults_checks,
@@ -24,12 +24,9 @@ from scenario.faults import (
     faults_sbd,
     faults_serving,
     faults_settings,
-    faults_storage,
-    faults_system_disk,
-    faults_takeover,
     faults_unfit,
     faults_unseen,
-    faults_upgrade,
+    needs,
 )
 from scenario.formula import released
 from scenario.scenario import Scenario
@@ -79,24 +76,23 @@ def _built(name: str, tests: tuple[str, ...], without: tuple[str, ...] = (), **e
     return Shard(name, tests, without, {FROM_SNAPSHOT: "1", **environment})
 
 
-def _of_faults(name: str, *tables: Iterable[Scenario]) -> Shard:
-    names = (one.name for table in tables for one in table if one.name not in _DOWNTIMES)
-    return _built(name, (*_played(names), *_NOTHING_LEFT))
+def _on_kernels(name: str, scenarios: Iterable[str]) -> Shard:
+    return _built(name, (*_played(one for one in scenarios if one not in needs.DOWNTIMES), *_NOTHING_LEFT))
 
 
-def _upgrades(*commits: str) -> tuple[str, ...]:
-    return _in("upgrade", *(f"cluster_of_the_release_before_is_taken_over[{one}]" for one in commits))
+def _in_containers(name: str, *tables: Iterable[Scenario]) -> Shard:
+    """Return the shard with all of these scenarios that containers can have."""
+    elsewhere = {*needs.DOWNTIMES, *needs.NOT_IN_CONTAINERS}
+    names = (one.name for table in tables for one in table if one.name not in elsewhere)
+    return _built(name, (*_played(names), *_NOTHING_LEFT), **_CONTAINERS)
 
 
+def _upgrade(commit: str) -> tuple[str, ...]:
+    return _in("upgrade", f"cluster_of_an_earlier_release_is_taken_over[{commit}]")
+
+
+_CONTAINERS = {containers.CHOSEN: "1"}
 _NOTHING_LEFT = _in("faults", "orchestration_finds_nothing_to_do_after_all_faults")
-# The commonest faults, and those whose outages the manual quotes.
-_DOWNTIMES = (
-    *(one.name for one in faults.SCENARIOS),
-    "server hung",
-    "clients of the active lost",
-    "array pauses for two minutes",
-    "bmc and power of the active lost together",
-)
 _ON_EVERYTHING = (
     *(one.name for one in faults_sbd.SCENARIOS),
     "all storage paths of the active lost",
@@ -124,50 +120,43 @@ _BACKUP_VOLUME = _in(
     "binlogs_give_way_to_a_client_that_rewrites_the_same_rows",
     "the_runbooks_step_gets_a_full_volume_going_again",
 )
-_NOVAS_PASSWORD = _in(
-    "cloud",
-    "the_pages_change_of_novas_password_fails_no_request",
-    "a_password_that_a_cell_stores_is_not_closed",
-)
+# Its nodes reboot.
+_ROLLING_UPGRADE = _in("nova_api", "nor_does_a_rolling_upgrade")
 _SHARED_MASTER = ("test/orchestration/test_shared_master.py", "test/orchestration/test_edited_pillar.py")
 _FIREWALLD = _in("ports", "a_stock_firewalld_is_refused_and_its_remedy_outlasts_a_reload")
 _MYSQL_8 = ("micromamba --version",)
 _NEWEST = released.COMMITS[-1]
-_HALF = len(faults_unfit.SCENARIOS) // 2
 
 SHARDS = (
     Shard("build", (*_in("discover"), *_in("build"), *_in("predictions"))),
     Shard("secrets", _in("security")),
-    _built("downtimes", (*_played(_DOWNTIMES), *_NOTHING_LEFT)),
-    _of_faults("server", faults_database.SCENARIOS, faults_serving.SCENARIOS, faults_port.SCENARIOS),
-    _of_faults("nodes", faults_node.SCENARIOS, faults_takeover.SCENARIOS),
-    _of_faults("pacemaker", faults_cluster.SCENARIOS),
-    _of_faults("storage", faults_storage.SCENARIOS, faults_patience.SCENARIOS, faults_address.SCENARIOS),
-    _of_faults(
-        "network",
-        faults_network.SCENARIOS,
-        faults_routed.SCENARIOS,
-        faults_forged.SCENARIOS,
-        faults_checks.SCENARIOS,
-    ),
-    _of_faults("fencing", faults_fencing.SCENARIOS, faults_bmc.SCENARIOS),
-    _of_faults("formula", faults_formula.SCENARIOS, faults_settings.SCENARIOS, faults_upgrade.SCENARIOS),
-    _of_faults("monitor", faults_monitor.SCENARIOS, faults_unseen.SCENARIOS),
-    _of_faults("system-disk", faults_system_disk.SCENARIOS),
-    _of_faults("unfit-1", faults_unfit.SCENARIOS[:_HALF]),
-    _of_faults("unfit-2", faults_unfit.SCENARIOS[_HALF:]),
+    _built("downtimes", (*_played(needs.DOWNTIMES), *_NOTHING_LEFT)),
+    _on_kernels("nodes", needs.NODES),
+    _on_kernels("kernel", needs.KERNEL),
+    _on_kernels("storage", needs.STORAGE),
+    _on_kernels("paths", needs.PATHS),
+    _on_kernels("reservations", needs.RESERVATIONS),
+    _on_kernels("disks", needs.DISKS),
+    _in_containers("server", faults_database.SCENARIOS, faults_serving.SCENARIOS, faults_port.SCENARIOS),
+    _in_containers("pacemaker", faults_cluster.SCENARIOS, faults_node.SCENARIOS),
+    _in_containers("network", faults_network.SCENARIOS, faults_routed.SCENARIOS, faults_forged.SCENARIOS),
+    _in_containers("fencing", faults_fencing.SCENARIOS, faults_bmc.SCENARIOS, faults_patience.SCENARIOS),
+    _in_containers("formula", faults_formula.SCENARIOS, faults_settings.SCENARIOS, faults_address.SCENARIOS),
+    _in_containers("monitor", faults_monitor.SCENARIOS, faults_checks.SCENARIOS, faults_unseen.SCENARIOS),
+    _in_containers("unfit", faults_unfit.SCENARIOS),
     _built("everything", _played(_ON_EVERYTHING), SITE="everything"),
     _built("sbd", _SBD_ADDED),
     _built("sbd-faults", _in("sbd"), (*_SBD_ADDED, *_SBD_DRILLED)),
-    _built("devices", (*_SBD_DRILLED, *_in("devices"))),
+    _built("sbd-drilled", _SBD_DRILLED),
+    _built("devices", _in("devices"), **_CONTAINERS),
     _built("drill", _QUALIFIED),
     _built("drill-sbd", _QUALIFIED_WITH_SBD),
     _built("drill-sabotaged", _in("drill"), (*_QUALIFIED, *_QUALIFIED_WITH_SBD)),
-    _built("functions", (*_in("functions"), *_in("reactor"))),
-    _built("other-code", (*_in("other_code"), *_in("two_masters"))),
-    _built("nova", (*_in("nova"), *_in("nova_api"))),
-    _built("cloud", _in("cloud"), _NOVAS_PASSWORD),
-    _built("accounts", (*_NOVAS_PASSWORD, *_in("kolla"))),
+    _built("functions", _in("functions")),
+    _built("other-code", (*_in("other_code"), *_in("reactor")), **_CONTAINERS),
+    _built("nova", (*_in("nova"), *_in("nova_api")), _ROLLING_UPGRADE, **_CONTAINERS),
+    _built("cloud", _in("cloud"), **_CONTAINERS),
+    _built("operators", (*_ROLLING_UPGRADE, *_in("kolla"), *_in("two_masters"))),
     _built("backup", _in("backup"), (*_BACKUP_VOLUME, *_FROM_OFF_SITE)),
     _built("backup-volume", _BACKUP_VOLUME),
     _built("growth", _in("growth")),
@@ -182,21 +171,19 @@ SHARDS = (
     Shard("second-site", _in("second_site")),
     Shard("adopt", _in("adopt")),
     Shard(
-        "upgrade", (*_upgrades(_NEWEST), *_in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"))
+        "upgrade",
+        _in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"),
+        environment={"SITE": "redfish"},
     ),
-    Shard("upgrade-access", _in("upgrade_access"), environment={"SITE": "redfish"}),
-    Shard("upgrade-mysql", _upgrades(_NEWEST), environment={"SITE": "mysql84"}, needs=_MYSQL_8),
-    Shard("upgrade-older", _upgrades(*released.COMMITS[len(released.BEFORE_1_0) : -1])),
-    Shard("upgrade-oldest", _upgrades(*released.BEFORE_1_0)),
-    Shard("upgrade-sbd", _in("upgrade", "the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored")),
-    Shard(
-        "upgrade-debian12",
-        _upgrades(released.COMMITS[0], _NEWEST),
-        environment={"DISTRO": "debian12", "SALT": "3006.24"},
-    ),
+    Shard("upgrade-plain", _upgrade(_NEWEST), environment=_CONTAINERS),
+    Shard("upgrade-access", _in("upgrade_access"), environment={"SITE": "redfish", **_CONTAINERS}),
+    Shard("upgrade-mysql", _upgrade(_NEWEST), environment={"SITE": "mysql84", **_CONTAINERS}, needs=_MYSQL_8),
+    # One run for each format of a cluster. The tools' shards have those of backups.
+    Shard("format-1", _upgrade(released.FORMAT_1), environment={"DISTRO": "debian12", "SALT": "3006.24"}),
+    Shard("format-2", _in("upgrade", "the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored")),
     Shard("orchestration", ("test/orchestration",), _SHARED_MASTER),
     Shard("shared-master", _SHARED_MASTER),
-    Shard("salt-3006", ("test/orchestration",), venv="venv-3006"),
+    Shard("salt-3006", ("test/orchestration",), options=("-m", "old_salt"), venv="venv-3006"),
     Shard(
         "tools",
         ("test/tool",),

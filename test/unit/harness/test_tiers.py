@@ -10,6 +10,8 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
+from scenario import containers
+from scenario.faults import needs
 from scenario.gate.shards import FROM_SNAPSHOT, SHARDS
 
 from documents import ROOT
@@ -89,6 +91,18 @@ def test_a_shard_runs_every_test_of_the_lab_and_names_none_that_is_gone():
     named = (name for one in SHARDS if "SITE" not in one.environment for name in (*one.tests, *one.without))
     of_the_lab = [name for name in named if name.startswith("test/scenario")]
     assert [name for name in of_the_lab if not any(_is_named(test, (name,)) for test in tests)] == []
+
+
+def test_each_fault_is_played_on_nodes_that_can_have_it():
+    played = {
+        (test.partition("[")[2].removesuffix("]"), containers.CHOSEN in shard.environment)
+        for shard in SHARDS
+        for test in shard.tests
+        if "test_invariants_hold" in test
+    }
+    needy = {name.replace(" ", "-") for name in needs.NOT_IN_CONTAINERS}
+    assert {(name, False) for name in needy} <= played
+    assert not {(name, True) for name in needy} & played
 
 
 def test_a_shard_from_a_snapshot_has_no_test_for_blank_nodes():

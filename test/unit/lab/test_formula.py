@@ -24,6 +24,18 @@ def test_formula_is_packed_without_caches_and_other_files(checkout: Path):
         assert {entry.uid for entry in archive} == {0}
 
 
+def test_containers_get_the_formula_without_what_needs_a_san():
+    def files(**how):
+        with tarfile.open(fileobj=io.BytesIO(formula.pack(formula.CHECKOUT, **how))) as archive:
+            return {entry.name: archive.extractfile(entry).read() for entry in archive}
+
+    whole, cut = files(), files(for_containers=True)
+    changed = sorted(name for name in whole if whole[name] != cut[name])
+    assert [Path(name).name for name in changed] == ["halvm.py", "preflight.py", "proofs.py"]
+    for name in changed:
+        compile(cut[name], name, "exec")
+
+
 def test_unchanged_tree_keeps_its_marks(checkout: Path):
     assert formula.fingerprints(checkout, checkout / "none") == formula.fingerprints(checkout, checkout / "none")
 

@@ -4,46 +4,34 @@ from __future__ import annotations
 
 import itertools
 import json
-import re
-import shutil
 from pathlib import Path
+from typing import Any
 
-from scenario.formula import pillars, released
+from hadblab import ssh, topology_file, up
+from scenario.formula import pillars
 from scenario.lab import CHECKOUT, PILLAR, UP_SECONDS, Lab
 
-from bench import stand
-from hadblab import ssh, up
-
-_HERE = Path(__file__).parent
-_STAND_INS = "/usr/local/lib/stand-in"
-_LUN_MIB = 14 << 10  # for the production size; what is not written takes no space
+CHOSEN = "HADB_CONTAINERS"
+"""In pytest's environment: the database nodes of the session's lab are containers."""
 WITHOUT_A_SAN = {"hadb:storage:multipath:manage": False, "hadb:storage:lvm:manage": False}
-_CHECK_OF_LUNS = re.compile(r'^.*(topics=\["luns"\]|proof="volume").*\n|"luns", ', re.MULTILINE)
+_LAB = CHECKOUT / "test/lab"
+_STAND_INS = "/usr/local/lib/stand-in"
+_LUN_MIB = 14 << 10  # for the bench's production size; what is not written takes no space
 
 
-def formula(directory: Path, commit: str = "") -> Path:
-    """Write the formula of a commit, or the checkout's, without the build's steps and checks on LUNs."""
-    shutil.rmtree(directory, ignore_errors=True)
-    if commit:
-        released.unpack(directory, commit)
-    else:
-        for tree in (CHECKOUT / "hadb", *CHECKOUT.glob("_*")):
-            shutil.copytree(tree, directory / tree.name, ignore=shutil.ignore_patterns("__pycache__"))
-    shutil.copy2(_HERE / "halvm_states.py", directory / "_states/halvm.py")
-    phases = directory / "hadb/orch/init.sls"
-    phases.write_text(_CHECK_OF_LUNS.sub("", phases.read_text(encoding="utf-8")), encoding="utf-8")
-    return directory
+def wire(machines: dict[str, Any]) -> None:
+    """Make the database nodes of a topology document containers."""
+    for node in machines["nodes"].values():
+        node["container"] = node["role"] == "node"
 
 
 def described(directory: Path, more: pillars.More | None = None) -> Lab:
-    """Write the topology, and the lab's pillar with ``more``; return that lab, which need not be up."""
-    machines = stand.topology()
-    physical, logical, *_ = machines["luns"]
-    machines["luns"] = [one | {"size_mib": _LUN_MIB} for one in (physical, logical)]
-    # Long enough that a node's boot does not share the cores with the failover.
-    machines["bmc"]["firmware_seconds"] = 6.0
-    for node in machines["nodes"].values():
-        node["container"] = node["role"] == "node"
+    """Write a topology for measurements, and the lab's pillar with ``more``; return that lab, which need not be up."""
+    machines = topology_file.load(_LAB / "topology.toml")
+    wire(machines)
+    machines["luns"] = [one | {"size_mib": _LUN_MIB} for one in machines["luns"]]
+    # The firmware takes long enough that a node's boot does not share the cores with the failover.
+    machines["bmc"] |= {"power_off_seconds": 2.0, "firmware_seconds": 6.0}
     pillar, topology = directory / "pillar.sls", directory / "topology.json"
     directory.mkdir(parents=True, exist_ok=True)
     topology.write_text(json.dumps(machines), encoding="utf-8")
@@ -66,7 +54,7 @@ def stand_in(lab: Lab) -> None:
     wwid, luns = lab.storage["luns"][0]["wwid"], up.running(lab.run)[1].luns
     physical, logical = next(pair for pair in itertools.pairwise(luns) if pair[0].wwid == wwid)
     for node in lab.nodes:
-        for file in (_HERE / "stand_ins").iterdir():
+        for file in (_LAB / "container/stand_ins").iterdir():
             ssh.send(
                 lab.run, node, file.read_bytes(), "install", "-D", "/dev/stdin", f"{_STAND_INS}/{file.name}"
             )
