@@ -44,13 +44,16 @@ check: ## lint, types, unit and render tests; no root, no lab; a few minutes
 test: machine ## what CI runs: check, then a real pair is built, broken and restored; about twenty minutes
 	@$(STEPS) $(CHECK) host alerts images smoke
 
-test-all: machine ## also both Salts, the real tools, 26 faults, and coverage; an hour
-	@HADB_COVERAGE=1 $(STEPS) $(CHECK) unit-old host orchestration-new orchestration-old untimed timed coverage images scenario
+test-all: machine ## also the harness, both Salts, the real tools, 26 faults, and coverage; an hour
+	@HADB_COVERAGE=1 $(STEPS) $(CHECK) harness unit-old host orchestration-new orchestration-old untimed timed coverage images scenario
 
 OLD_PYTHON := $(shell test/old-python)
 
-faults: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, 14.5 hours in shards; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
+faults: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready $(if $(OLD_PYTHON),$(OLD)/.ready) ## every fault, function, upgrade and tool, in shards; runs those without a result. MINUTES=m, SHARDS=a,b or outdated, DRY_RUN=1
 	$(IMPORTS) $(PY) -m scenario.gate $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SHARDS),--shards '$(SHARDS)') $(if $(DRY_RUN),--dry-run)
+
+release: venv ## when `make faults` has passed: set the version, build the wheel, commit and tag. VERSION=x.y.z, UNAFFECTED=a,b, DRY_RUN=1
+	$(IMPORTS) $(PY) tools/release.py '$(VERSION)' --unaffected '$(UNAFFECTED)' $(if $(DRY_RUN),--dry-run)
 
 lint: style types ## ruff, ShellCheck, salt-lint, yamllint, types and the house rules
 
@@ -81,7 +84,7 @@ MEASURE = $(if $(HADB_COVERAGE),--cov --cov-append --cov-report=)
 
 unit-new: venv
 	rm -rf build/coverage && mkdir -p build/coverage
-	$(VENV)/bin/pytest $(REPORT) $(MEASURE) -n 2 --dist loadfile test/unit test/render
+	$(VENV)/bin/pytest $(REPORT) $(MEASURE) -n 2 --dist loadfile $(HARNESS:%=--ignore=%) test/unit test/render
 
 # The node's services are measured only in part (docs/development.md), so the rest has a higher floor of its own.
 SERVICES := */dbbackup*.py,*/hadb_core/ops/backup*,*/hadb_core/ops/*restores.py,*/hadb_core/backup/*,*/hadb_core/monitor/*,*/hadb_core/port/holder.py,*/hadb_core/effects/daemon.py
@@ -90,7 +93,7 @@ coverage: venv
 	$(VENV)/bin/coverage report --skip-covered --fail-under=90 $(SOURCES)
 	$(VENV)/bin/coverage report --omit='$(SERVICES)' --format=total --fail-under=95 $(SOURCES)
 
-harness: venv ## only the tests of the lab, the scenarios, the bench and what runs them
+harness: venv ## the tests of the lab, the scenarios, the bench and what runs them
 	$(VENV)/bin/pytest $(REPORT) -n 2 --dist loadfile $(HARNESS)
 
 expected: venv ## renew the expected texts in the tests after a change of words; then read the diff
@@ -155,11 +158,8 @@ scenario: setup ## in the lab: refusals, an interrupted build, 26 faults and a r
 faults-played: setup $(NOVA)/.ready $(OSLO)/.ready $(KOLLA)/.ready
 	HADB_FAULTS=all $(VENV)/bin/pytest $(REPORT) test/scenario -m 'smoke or nightly or faults'
 
-upgrade: setup ## clusters that earlier releases built get today's formula, and the newest its own again. DISTRO=debian12 SALT=3006.24
+upgrade: setup ## a cluster of each format gets today's formula, and one of the last release its own again. DISTRO=debian12 SALT=3006.24
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m upgrade
-
-upgrade-older: setup
-	DISTRO=debian12 SALT=3006.24 $(VENV)/bin/pytest $(REPORT) test/scenario -m upgrade
 
 sites: setup $(NOVA)/.ready ## build and break sites that differ from the lab's own, and write their table in test/results. SITES='lan or bond' for some
 	$(VENV)/bin/pytest $(REPORT) test/scenario -m sites $(if $(SITES),-k '$(SITES)'); \

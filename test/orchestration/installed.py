@@ -23,6 +23,7 @@ from documented import words
 from documents import ROOT, load
 
 RUN_SECONDS = 900
+TAG = "v0.0.0"
 SECTION = (
     (ROOT / "README.md").read_text(encoding="utf-8").partition("## Install and run")[2].partition("\n## ")[0]
 )
@@ -53,8 +54,8 @@ class Installed:
         for place in ("srv/salt", "srv/pillar", "srv/formulas"):
             (scratch / place).mkdir(parents=True)
         git = ["git", "-C", self.repository, "-c", "user.name=hadb", "-c", "user.email=hadb@example.org"]
-        for argv in (["init", "-q", "-b", "main"], ["add", "-A"], ["commit", "-q", "-m", "hadb"]):
-            subprocess.run([*git, *argv], check=True)
+        for line in ("init -q -b main", "add -A", "commit -q -m hadb", f"tag -a -m hadb {TAG}"):
+            subprocess.run([*git, *line.split()], check=True)
 
     def blank(self) -> None:
         """Make both nodes blank again."""
@@ -66,7 +67,10 @@ class Installed:
 
     def here(self, text: str) -> str:
         """Return a text of the README with this machine's places and minions in it."""
-        text = text.replace("https://.../hadb-formula.git", f"file://{self.repository}")
+        text = re.sub(
+            r"\$\{HADB_URL:\?}|https://git\.example\.org/\S+\.git", f"file://{self.repository}", text
+        )
+        text = re.sub(r"(--branch|- base:) \S+", rf"\1 {TAG}", text)
         return text.replace("/srv/", f"{self.scratch}/srv/").replace("db1,db2", ",".join(self.nodes.values()))
 
     def write(self, name: str, content: Any) -> None:
@@ -132,9 +136,9 @@ class Installed:
     def type(self, line: str) -> Any:
         """Do what a command line does, and return what it printed."""
         program, *rest = words(self.here(line))
-        if program in ("git", "cp"):
+        if program in ("git", "install"):
             printed = subprocess.run([program, *rest], check=True, capture_output=True, text=True).stdout
-            if program == "cp":
+            if program == "install":
                 self.describe()
             return printed
         if program == "systemctl":
