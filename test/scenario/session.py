@@ -41,7 +41,8 @@ def from_snapshot(lab: Lab, *words: str) -> Session:
 
 
 def _mark_of(lab: Lab) -> str:
-    files = (lab.file, lab.topology or sites.TOPOLOGY, *sorted(FRONT_END.parent.glob("hadblab/*.py")))
+    of_lab = (*FRONT_END.parent.glob("hadblab/*.py"), *FRONT_END.parent.glob("container/stand_ins/*"))
+    files = (lab.file, lab.topology or sites.TOPOLOGY, *sorted(of_lab))
     site = b"".join(file.read_bytes() for file in files)
     return hashlib.sha256(f"{product.fingerprint()} {_versions()}".encode() + site).hexdigest()[:10]
 
