@@ -145,6 +145,7 @@ def maintain(
         pair.refuse_newer_server(other, _CONSENT)
     if moves and test and not force:
         pair.refuse_during_backup()
+        pair.drain(test=True)
     if test:
         return {"result": f"{node} would be in standby{f', and {other} have the database' if moves else ''}"}
     again = f"{pair.command('maintain', node, major=major, force=force)} finishes it"

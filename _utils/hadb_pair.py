@@ -318,9 +318,9 @@ class Pair:
         active = self._members.get(self.active)
         if self.active and not active:
             raise Refused(
-                f"nothing was moved: {self.active} does not answer, so a transaction, a backup or a restore there "
+                f"nothing was moved: {self.active} cannot be asked, so a transaction, a backup or a restore there "
                 "could be cut off",
-                f"start its Salt minion, or run `salt-call --local pacemaker.move {self.passive}` there; "
+                f"`salt-run hadb.status` says why; or run `salt-call --local pacemaker.move {self.passive}` there; "
                 "or force=True",
             )
         if active and active.is_drained:

@@ -1,4 +1,4 @@
-# `hadb` as an adoption applies it, for the dry run in the preview of hadb.adopt. Scope: node. Safe to run again: outside
+# `hadb` as an adoption applies it, and as its dry runs predict it. Scope: node. Safe to run again: outside
 # a dry run it is the same as `hadb`.
 {% from "hadb/node.jinja" import on_a_node with context %}
 {% call on_a_node() %}

@@ -21,7 +21,7 @@
 {{ step("BMCs can be asked", both, "hadb.package.bmc") }}
 {{ check("preflight of fencing has passed", "hadb.preflight_passed", topics=["bmc", "cipher_zero"]) }}
 {{ step("cluster lets everything run on", one, "hadb.cluster.adoption_begun") }}
-{{ step("nodes are prepared", both, "hadb") }}
+{{ step("nodes are prepared", both, "hadb.cluster.adoption_foreseen") }}
 {{ check("Corosync key is the same on both nodes", "corosync.authkey_agreed", nodes=nodes, bootstrap=hadb.bootstrap_node) }}
 {% if hadb.fencing.sbd is defined %}
 {{ check("SBD is on both nodes", "sbd.agreed", nodes=nodes) }}

@@ -415,7 +415,8 @@ def test_a_node_whose_upgrade_fails_stays_empty_and_the_other_one_is_left_alone(
 
 def test_a_silent_node_does_not_keep_the_other_one_from_being_asked(operator: Operator) -> None:
     operator.nodes.answers["hadb_facts"] = {"db1": SILENT, "db2": {"cluster": cluster(), "takeover": READY}}
-    for refused in (operator.runner.switchover(), operator.runner.switchover(test=True)):
+    runner = operator.runner
+    for refused in (runner.switchover(), runner.switchover(test=True), runner.maintain("db1", test=True)):
         assert "`salt-call --local pacemaker.move db2`" in refused["error"]
     assert operator.runner.switchover(force=True)["outage"] == "7.4 s"
     assert [nodes for name, nodes, _ in operator.nodes.asked if name == "pacemaker.move"] == [["db2"]]
