@@ -16,6 +16,9 @@ CHOSEN = "HADB_CONTAINERS"
 WITHOUT_A_SAN = {"hadb:storage:multipath:manage": False, "hadb:storage:lvm:manage": False}
 _LAB = CHECKOUT / "test/lab"
 _STAND_INS = "/usr/local/lib/stand-in"
+# The server of 1.3.0 asks for more files than a container may grant, and then keeps the 1,024 that it inherits.
+_ALL_FILES = """printf '[Service]\\nLimitNOFILE=%s\\n' $(ulimit -Hn) |
+install -D -m 644 /dev/stdin /etc/systemd/system/pacemaker.service.d/files.conf"""
 _LUN_MIB = 14 << 10  # for the bench's production size; what is not written takes no space
 
 
@@ -58,4 +61,4 @@ def stand_in(lab: Lab) -> None:
             ssh.send(
                 lab.run, node, file.read_bytes(), "install", "-D", "/dev/stdin", f"{_STAND_INS}/{file.name}"
             )
-        lab.ask(node, f"{_STAND_INS}/install {wwid} {physical.name} {logical.name}")
+        lab.ask(node, f"{_STAND_INS}/install {wwid} {physical.name} {logical.name} && {_ALL_FILES}")

@@ -134,10 +134,10 @@ class Stage:
 
     def wait_told(self, words: str) -> None:
         """Wait until ``hadb.status`` tells the operator something."""
-        def told() -> bool:
-            return words in self.lab.verb("salt-run", "--out=json", "hadb.status", check=False).stdout
+        def said() -> str:
+            return self.lab.verb("salt-run", "--out=json", "hadb.status", check=False).stdout
 
-        until(told, _TOLD_SECONDS, f"hadb.status does not say: {words}", poll=1.0)
+        until(lambda: words in said(), _TOLD_SECONDS, lambda: f"hadb.status does not say: {words}\n{said()}", poll=1.0)
 
     def mark(self, value: str) -> None:
         """Change the cluster's configuration so that nobody minds: an attribute of the active node, set on the other one."""

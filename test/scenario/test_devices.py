@@ -17,7 +17,7 @@ from hadblab.addresses import bridge
 from hadblab.up import running
 from scenario import budgets
 from scenario.budgets import Budget, Timer
-from scenario.faults.faults import DEVICES, cut_both_cables
+from scenario.faults.faults import CALM, DEVICES
 from scenario.faults.faults_fencing import SECOND_LEVEL, bmc_is_back, lose_both
 from scenario.lab import Lab
 from scenario.scenario import Scenario, play
@@ -72,8 +72,10 @@ def test_the_second_device_fences_where_the_bmc_is_silent(
 
 def split_without_bmcs(stage: Stage) -> None:
     """Both cables are cut and no BMC answers, while the second node by name is active: it fences the first one."""
-    stage.lab.verb("cut", "bmc")
-    cut_both_cables(stage)
+    for link in ("bmc", "hb1", "hb2"):
+        stage.lab.verb("cut", link)
+    stage.wait_fenced(stage.passive)
+    stage.watch(CALM)
     stage.lab.verb("heal", "bmc")
 
 

@@ -34,8 +34,6 @@ _DIRECTORY = results.NATIVE.parent
 _USUAL = (SWITCHOVER.id, KILLED.id, POWER.id, THROUGHPUT)
 _CASES = (*_USUAL, LARGE, CUTS, MYSQL, CLOUD)
 _CUTS = 10
-# In a container, the server of 1.3.0 keeps the limit of 1,024 files that it inherits, too few for these clients.
-_MORE_FILES = "prlimit --pid $(pidof pacemaker-execd) --nofile=$(ulimit -Hn):"
 # MySQL has no tables of sequences.
 _ROWS_OF_MYSQL = f"""SET cte_max_recursion_depth = {SMALL.size.rows}; USE bench; INSERT INTO sbtest1
 WITH RECURSIVE seq (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM seq WHERE n < {SMALL.size.rows})
@@ -118,8 +116,6 @@ class Bench:
             with released.in_place(self._formulas[side]):
                 if side == sides[0]:
                     boot(lab, side)
-                    for node in lab.nodes:
-                        lab.ask(node, _MORE_FILES)
                 with pillars.saying(lab, POOL):
                     self._tell(f"{side}: hadb.orch with {POOL}")
                     build(lab)

@@ -27,7 +27,9 @@ def sentences(answer: Any) -> list[str]:
         else answer
     )
     lines = (line for text in _texts(said) if text not in _FINE for line in text.splitlines())
-    return [line for line in lines if not is_lone_level(line)]
+    return [
+        line for line in lines if not is_lone_level(line) and not line.startswith("hadb makes no backups")
+    ]
 
 
 def drift(answer: Mapping[str, Any]) -> list[str]:

@@ -62,6 +62,10 @@ KERNEL = (
     "unfit, too little memory",
     "target lost while clients wait at it",
     "disk full when the configuration changes",
+    # They silence a card as the drill does, by filters that this machine's kernel need not have.
+    "split brain, slow bmcs",
+    "clients of the active lost after a move",
+    "clients of the active lost without salt",
     # It has no sysctl and no reboot, and its cards outlive it.
     "both cables cut, pings are dropped",
     *_names(faults_upgrade.SCENARIOS),
@@ -69,4 +73,4 @@ KERNEL = (
 )
 """Faults of other subjects that need a kernel of the node's own."""
 
-NOT_IN_CONTAINERS = frozenset((*STORAGE, *RESERVATIONS, *PATHS, *NODES, *DISKS, *KERNEL))
+NOT_IN_CONTAINERS = frozenset((*DOWNTIMES, *STORAGE, *RESERVATIONS, *PATHS, *NODES, *DISKS, *KERNEL))

@@ -82,8 +82,7 @@ def _on_kernels(name: str, scenarios: Iterable[str]) -> Shard:
 
 def _in_containers(name: str, *tables: Iterable[Scenario]) -> Shard:
     """Return the shard with all of these scenarios that containers can have."""
-    elsewhere = {*needs.DOWNTIMES, *needs.NOT_IN_CONTAINERS}
-    names = (one.name for table in tables for one in table if one.name not in elsewhere)
+    names = (one.name for table in tables for one in table if one.name not in needs.NOT_IN_CONTAINERS)
     return _built(name, (*_played(names), *_NOTHING_LEFT), **_CONTAINERS)
 
 
