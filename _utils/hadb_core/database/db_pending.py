@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping
 from typing import TypedDict
 
 from hadb_core import secret_values
-from hadb_core.database import db_config, db_sql
+from hadb_core.database import db_config, db_facts, db_open_files, db_sql
 
 _SIZE = re.compile(r"(\d+)([kmgtpe])")
 _FRACTION = re.compile(r"(\d+)\.(\d*)")
@@ -55,6 +55,8 @@ def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]
     # ocf:hadb:server gives it no memory for programs where it has turned it on for the drain alone.
     if in_force.get(_PROGRAMS) == "0" and _PROGRAMS not in written:
         in_force = {**in_force, "performance_schema": "only for switchovers"}
+    if _has_enough_files(written, in_force):
+        written = {name: value for name, value in written.items() if name != db_open_files.LIMIT}
     return {
         name: {"file": value, "in_force": _in_unit_of(value, in_force[name])}
         for name, value in written.items()
@@ -145,6 +147,12 @@ def refuses(said: str) -> bool:
     1230 to 1232: this value does not do; 1238 and 1193: not while it runs, or not at all; 1788: not in one step.
     """
     return bool(re.search(r"ERROR (?:1193|1230|1231|1232|1238|1788) ", said))
+
+
+def _has_enough_files(written: Mapping[str, str], in_force: Mapping[str, str]) -> bool:
+    """hadb's own limit is generous. Where a node grants less, no restart would bring the rest."""
+    needed = db_open_files.needed(written, db_facts.flavour(in_force.get("version", "")))
+    return int(in_force.get(db_open_files.LIMIT, 0)) >= needed
 
 
 def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> bool:

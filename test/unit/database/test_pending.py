@@ -59,12 +59,18 @@ def test_both_sizes_are_told_in_one_unit() -> None:
     }
 
 
-@pytest.mark.parametrize(("in_force", "differs"), [("32767", True), ("32768", False), ("100000", False)])
+@pytest.mark.parametrize(("in_force", "differs"), [("29999", True), ("30000", False), ("100000", False)])
 def test_a_server_may_take_more_open_files_but_not_fewer(in_force: str, differs: bool) -> None:
     assert (
-        bool(db_pending.pending("[mysqld]\nopen_files_limit = 32768\n", {"open_files_limit": in_force}))
+        bool(db_pending.pending("[mysqld]\nopen_files_limit = 30000\n", {"open_files_limit": in_force}))
         is differs
     )
+
+
+@pytest.mark.parametrize(("granted", "differs"), [("8125", True), ("8126", False), ("20000", False)])
+def test_hadbs_own_limit_waits_only_while_the_server_lacks_files(granted: str, differs: bool) -> None:
+    text = "[mysqld]\nmax_connections = 4096\nopen_files_limit = 32768\n"
+    assert bool(db_pending.pending(text, {"open_files_limit": granted, "version": "11.8-MariaDB"})) is differs
 
 
 @pytest.mark.parametrize(
