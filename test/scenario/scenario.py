@@ -38,7 +38,7 @@ from scenario.timeline.report import Head
 from scenario.verdict import events, invariants, refused
 from scenario.verdict.events import Power
 from scenario.verdict.sample import Sample
-from scenario.verdict.sampler import Sampler
+from scenario.verdict.sampler import INTERVAL, INTERVAL_OF_CONTAINERS, Sampler
 from scenario.verdict.status import Status
 from scenario.verdict.status_watch import StatusWatch
 
@@ -144,7 +144,8 @@ def _play(lab: Lab, scenario: Scenario, build: Path, ask: Callable[[float], str]
     lab.look_over(scenario.eyes)
     began, wall = time.monotonic(), time.time()
     writer = Writer(lab, scenario.name, directory, scenario.patience)
-    facts = {"mount": lab.mount, "volume": lab.volume, "addresses": lab.addresses}
+    interval = INTERVAL_OF_CONTAINERS if lab.has_containers else INTERVAL
+    facts = {"mount": lab.mount, "volume": lab.volume, "addresses": lab.addresses, "interval": interval}
     sampler = Sampler(lab.run, lab.nodes, facts, lab.ways)
     stage, pool, watch = Stage(lab, writer, before, sampler, pace), Pool(writer), StatusWatch(writer)
     steps = (pool.start, sampler.start, writer.start, pool.wait_settled, watch.start, lambda: scenario.act(stage))

@@ -71,7 +71,7 @@ def _wait_told(lab: Lab, line: str) -> None:
     until(
         lambda: f'"text": "{line}' in _master(lab, f"cat {_HEARD}"),
         _TOLD,
-        f"nobody was told: {line}",
+        lambda: f"nobody was told: {line}; only: " + _master(lab, f"cat {_HEARD}"),
         poll=3,
     )
 

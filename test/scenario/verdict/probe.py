@@ -15,6 +15,8 @@ SERVERS = ("mariadbd", "mysqld")
 ERRANDS = {"--bootstrap", "--version", "--help", "--validate-config"}
 # A process can become the server by exec only soon after it appeared; after as many looks it is taken as known.
 LOOKS = 20
+# For as many seconds, where looks are closer.
+SOON = 1.4
 # Except those of hadb's agent, which need seconds until their exec on a busy node.
 LAUNCHERS = {"supervise", "launch"}
 
@@ -55,8 +57,8 @@ def addresses_held(wanted, trie, of_ipv6=""):
 class Servers:
     """Finds a running database server without reading every process's name every time."""
 
-    def __init__(self, proc="/proc"):
-        self.proc = proc
+    def __init__(self, proc="/proc", most=LOOKS):
+        self.proc, self.most = proc, most
         self.looks = {}
         self.server = None
 
@@ -68,9 +70,9 @@ class Servers:
         pids = [entry for entry in os.listdir(self.proc) if entry.isdigit()]  # noqa: PTH208 - as above
         self.looks = {pid: self.looks.get(pid, 0) + 1 for pid in pids}
         for pid in pids:
-            if self.looks[pid] == LOOKS and LAUNCHERS & self._words(pid):
+            if self.looks[pid] == self.most and LAUNCHERS & self._words(pid):
                 self.looks[pid] = 0
-            if self.looks[pid] <= LOOKS and self._is_server(pid) and not self._serves_nobody(pid):
+            if self.looks[pid] <= self.most and self._is_server(pid) and not self._serves_nobody(pid):
                 self.server = pid
                 # Also when it dies and its number goes to another.
                 self.looks.pop(pid)
@@ -94,7 +96,7 @@ def main():
     """Print one line after the other until nobody reads them."""
     settings = json.loads(sys.argv[1])
     boot = read("/proc/sys/kernel/random/boot_id").strip()
-    servers = Servers()
+    servers = Servers(most=max(LOOKS, round(SOON / settings["interval"])))
     # The node may be busy building a database: looking on must not wait for that.
     os.nice(-15)
     while True:

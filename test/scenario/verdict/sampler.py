@@ -17,6 +17,8 @@ from scenario.wait import until
 
 # Seconds between looks; invariants are promised at 0.1 s, and a look takes about 15 ms.
 INTERVAL = 0.07
+# Containers hand an address over in less than that, and their looks are quicker too.
+INTERVAL_OF_CONTAINERS = 0.01
 _PROBE = Path(__file__).with_name("probe.py")
 _LIVE_SECONDS = 40.0
 
@@ -29,7 +31,7 @@ class Sampler:
     nodes
         Names of the nodes to look at.
     settings
-        The probe's, without its interval.
+        The probe's.
     ways
         ssh's options for nodes that are not looked at over the management network.
     """
@@ -39,7 +41,7 @@ class Sampler:
     ) -> None:
         self.nodes = tuple(nodes)
         self._received: list[tuple[float, Sample]] = []
-        probe = ["python3", "-u", "-c", _PROBE.read_text(encoding="utf-8"), json.dumps({**settings, "interval": INTERVAL})]
+        probe = ["python3", "-u", "-c", _PROBE.read_text(encoding="utf-8"), json.dumps(settings)]
         self._streams = [Stream(run, node, lambda: probe, partial(self._take, node), options=ways.get(node, ())) for node in nodes]
 
     def start(self) -> None:

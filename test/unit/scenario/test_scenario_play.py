@@ -57,7 +57,7 @@ def kept(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return names
 
 
-LAB = SimpleNamespace(run=None, nodes=("db1", "db2"), array="san", mount="/m", volume="v", addresses=[], ways={}, events=lambda since: [],
+LAB = SimpleNamespace(has_containers=False, run=None, nodes=("db1", "db2"), array="san", mount="/m", volume="v", addresses=[], ways={}, events=lambda since: [],
                       look_over=lambda network: None, kernel="6.12")  # fmt: skip
 
 
