@@ -21,7 +21,8 @@ if sys.version_info < (3, 10):  # noqa: UP036
 __virtualname__ = "hadb"
 
 # The line that this node saw last, and the one that the master was told last, by whichever node.
-_known: dict[str, str] = {}
+# They are kept outside this module, which Salt loads anew with each refresh of the pillar, as by `hadb.verify`.
+_known: dict[str, str] = vars(sys).setdefault("_hadb_beacon", {})
 
 
 def __virtual__() -> str:

@@ -28,10 +28,12 @@ def _node(monkeypatch) -> Callable[[str, str], list[str]]:
     monkeypatch.setattr("hadb_core.status.local.line", lambda *_: sees["line"])
     monkeypatch.setattr("hadb_core.effects.cluster.last_cib", lambda _run_all: ())
     monkeypatch.setattr("hadb_core.effects.cluster.state", lambda *_: {"cluster": {"dc": sees["speaker"]}})
-    beacon = load("_beacons/hadb.py", opts={"utils_dirs": []}).beacon
+    monkeypatch.setitem(vars(sys), "_hadb_beacon", {})
 
     def looks(line: str, speaker: str) -> list[str]:
         sees.update(line=line, speaker=speaker)
+        # As after a refresh of the pillar.
+        beacon = load("_beacons/hadb.py", opts={"utils_dirs": []}).beacon
         return [event["cluster"] for event in beacon([])]
 
     return looks
