@@ -53,10 +53,8 @@ def pack(checkout: Path, *, for_containers: bool = False) -> bytes:
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         for path in _files(checkout, _TREES):
-            entry, data = (
-                _as_root(archive.gettarinfo(path, str(path.relative_to(checkout)))),
-                path.read_bytes(),
-            )
+            entry = _as_root(archive.gettarinfo(path, str(path.relative_to(checkout))))
+            data = path.read_bytes()
             if for_containers:
                 data = without_san.content(entry.name, data)
             entry.size = len(data)

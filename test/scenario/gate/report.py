@@ -8,7 +8,7 @@ from pages import table
 
 from scenario import causes
 from scenario.faults import fault_cases
-from scenario.gate.tries import Try, due, results
+from scenario.gate.tries import Try, due, outdated, results
 from scenario.results import RELEASE, Result, clock
 
 _LONGEST_CELL = 200
@@ -43,7 +43,7 @@ class Report:
 
     def of_other_code(self) -> list[str]:
         """Return the shards whose result in this release is of other code."""
-        return [name for name, one in self._own.items() if one.product != self._product]
+        return outdated(self._own, self._own.values(), self._product)
 
     def on_this_code(self) -> str:
         """Return how many shards have passed on this very code, as a sentence."""
