@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from enum import Enum
 
 from scenario import containers
 from scenario.faults import (
@@ -35,6 +36,14 @@ FROM_SNAPSHOT = "HADB_FROM_SNAPSHOT"
 """In pytest's environment: start from the cluster that an earlier shard has built."""
 
 
+class Lane(Enum):
+    """What may run at the same time as a shard."""
+
+    LAB = "one shard of the background"
+    BACKGROUND = "one shard of the lab, from which it gets the processor time that is left"
+    ALONE = "nothing, as its times count"
+
+
 @dataclass(frozen=True)
 class Shard:
     """One run of pytest.
@@ -56,6 +65,7 @@ class Shard:
     options: tuple[str, ...] = ()
     venv: str = "venv"
     needs: tuple[str, ...] = ()
+    lane: Lane = Lane.LAB
 
     @property
     def arguments(self) -> list[str]:
@@ -129,7 +139,7 @@ _NEWEST = released.COMMITS[-1]
 SHARDS = (
     Shard("build", (*_in("discover"), *_in("build"), *_in("predictions"))),
     Shard("secrets", _in("security")),
-    _built("downtimes", (*_played(needs.DOWNTIMES), *_NOTHING_LEFT)),
+    replace(_built("downtimes", (*_played(needs.DOWNTIMES), *_NOTHING_LEFT)), lane=Lane.ALONE),
     _on_kernels("nodes", needs.NODES),
     _on_kernels("kernel", needs.KERNEL),
     _on_kernels("storage", needs.STORAGE),
@@ -180,16 +190,29 @@ SHARDS = (
     # One run for each format of a cluster. The tools' shards have those of backups.
     Shard("format-1", _upgrade(released.FORMAT_1), environment={"DISTRO": "debian12", "SALT": "3006.24"}),
     Shard("format-2", _in("upgrade", "the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored")),
-    Shard("orchestration", ("test/orchestration",), _SHARED_MASTER),
-    Shard("shared-master", _SHARED_MASTER),
-    Shard("salt-3006", ("test/orchestration",), options=("-m", "old_salt"), venv="venv-3006"),
+    Shard("orchestration", ("test/orchestration",), _SHARED_MASTER, lane=Lane.BACKGROUND),
+    Shard("shared-master", _SHARED_MASTER, lane=Lane.BACKGROUND),
+    Shard(
+        "salt-3006",
+        ("test/orchestration",),
+        options=("-m", "old_salt"),
+        venv="venv-3006",
+        lane=Lane.BACKGROUND,
+    ),
     Shard(
         "tools",
         ("test/tool",),
         options=("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed"),
         needs=_MYSQL_8,
+        lane=Lane.BACKGROUND,
     ),
-    Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed"), needs=_MYSQL_8),
+    Shard(
+        "tools-timed",
+        ("test/tool",),
+        options=("-n4", "--dist=loadfile", "-m", "timed"),
+        needs=_MYSQL_8,
+        lane=Lane.ALONE,
+    ),
 )
 
 
