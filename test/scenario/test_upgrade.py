@@ -101,6 +101,8 @@ def _build_with_all(lab: Lab, release: Path) -> str:
         pillars.refresh(lab)
         build(lab)
         in_glance(lab, "CREATE TABLE kept (id INT PRIMARY KEY); INSERT INTO kept VALUES (1)")
+        # These releases restore no database that has no table.
+        in_glance(lab, "CREATE TABLE nova_api.old (id INT PRIMARY KEY)")
         backup: str = lab.runner("backup")["result"].split()[1]
         in_glance(lab, "INSERT INTO kept VALUES (2)")
         assert "Saved snapshot" in lab.runner("offsite")["result"]
@@ -112,7 +114,7 @@ def _leave_a_safety_dump(lab: Lab, release: Path, backup: str) -> str:
     in_glance(lab, "CREATE TABLE nova_api.dumped (id INT PRIMARY KEY) SELECT 7 AS id")
     with released.in_place(release):
         restored = lab.runner("restore", backup, "database=nova_api", "replace=True")
-    assert not in_glance(lab, "SHOW TABLES FROM nova_api"), restored
+    assert in_glance(lab, "SHOW TABLES FROM nova_api") == "old", restored
     return re.findall(r"nova_api-before-[\w-]+\.sql", str(restored))[0]
 
 
