@@ -51,7 +51,7 @@ def _expected_seconds(names: Sequence[str]) -> float:
     kept, of_lane = tries.read(), dict.fromkeys(Lane, 0.0)
     for name in names:
         of_lane[_BY_NAME[name].lane] += tries.expected_seconds(name, kept)
-    return of_lane[Lane.ALONE] + max(of_lane[Lane.LAB], of_lane[Lane.BACKGROUND])
+    return of_lane[Lane.ALONE] + max(of_lane[Lane.CONTAINERS], of_lane[Lane.BACKGROUND])
 
 
 def _run_within(names: Sequence[str], seconds: float) -> list[tries.Try]:
@@ -79,7 +79,7 @@ def _run_within(names: Sequence[str], seconds: float) -> list[tries.Try]:
 
 def _has_room(shard: Shard, running: Sequence[run.Running]) -> bool:
     lanes = [shard.lane, *(one.shard.lane for one in running)]
-    return len(lanes) == 1 or (len(lanes) == 2 and set(lanes) == {Lane.LAB, Lane.BACKGROUND})
+    return len(lanes) == 1 or (len(lanes) == 2 and set(lanes) == {Lane.CONTAINERS, Lane.BACKGROUND})
 
 
 def _begin(shard: Shard, seconds_left: float) -> list[run.Running]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from enum import Enum
 
 from scenario import containers
@@ -39,9 +39,9 @@ FROM_SNAPSHOT = "HADB_FROM_SNAPSHOT"
 class Lane(Enum):
     """What may run at the same time as a shard."""
 
-    LAB = "one shard of the background"
-    BACKGROUND = "one shard of the lab, from which it gets the processor time that is left"
-    ALONE = "nothing, as its times count"
+    ALONE = "nothing: the nodes' kernels leave no processor time, or its times count"
+    CONTAINERS = "one shard of the background"
+    BACKGROUND = "one shard in containers, from which it gets the processor time that is left"
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ class Shard:
     options: tuple[str, ...] = ()
     venv: str = "venv"
     needs: tuple[str, ...] = ()
-    lane: Lane = Lane.LAB
+    lane: Lane = Lane.ALONE
 
     @property
     def arguments(self) -> list[str]:
@@ -83,7 +83,8 @@ def _played(names: Iterable[str]) -> tuple[str, ...]:
 
 
 def _built(name: str, tests: tuple[str, ...], without: tuple[str, ...] = (), **environment: str) -> Shard:
-    return Shard(name, tests, without, {FROM_SNAPSHOT: "1", **environment})
+    lane = Lane.CONTAINERS if containers.CHOSEN in environment else Lane.ALONE
+    return Shard(name, tests, without, {FROM_SNAPSHOT: "1", **environment}, lane=lane)
 
 
 def _on_kernels(name: str, scenarios: Iterable[str]) -> Shard:
@@ -139,7 +140,7 @@ _NEWEST = released.COMMITS[-1]
 SHARDS = (
     Shard("build", (*_in("discover"), *_in("build"), *_in("predictions"))),
     Shard("secrets", _in("security")),
-    replace(_built("downtimes", (*_played(needs.DOWNTIMES), *_NOTHING_LEFT)), lane=Lane.ALONE),
+    _built("downtimes", (*_played(needs.DOWNTIMES), *_NOTHING_LEFT)),
     _on_kernels("nodes", needs.NODES),
     _on_kernels("kernel", needs.KERNEL),
     _on_kernels("storage", needs.STORAGE),
@@ -173,11 +174,11 @@ SHARDS = (
     Shard("stock-salt", _in("stock_salt")),
     Shard("kitchen", _in("kitchen"), needs=("bundle check",)),
     Shard("ports", _in("ports"), _FIREWALLD),
-    Shard("firewalld", _FIREWALLD),
+    Shard("firewalld", _FIREWALLD, lane=Lane.CONTAINERS),
     Shard("clusters", _in("clusters")),
-    Shard("monitoring", _in("monitoring")),
-    Shard("waiting", _in("waiting")),
-    Shard("second-site", _in("second_site")),
+    Shard("monitoring", _in("monitoring"), lane=Lane.CONTAINERS),
+    Shard("waiting", _in("waiting"), lane=Lane.CONTAINERS),
+    Shard("second-site", _in("second_site"), lane=Lane.CONTAINERS),
     Shard("adopt", _in("adopt")),
     Shard(
         "upgrade",
@@ -206,13 +207,7 @@ SHARDS = (
         needs=_MYSQL_8,
         lane=Lane.BACKGROUND,
     ),
-    Shard(
-        "tools-timed",
-        ("test/tool",),
-        options=("-n4", "--dist=loadfile", "-m", "timed"),
-        needs=_MYSQL_8,
-        lane=Lane.ALONE,
-    ),
+    Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed"), needs=_MYSQL_8),
 )
 
 

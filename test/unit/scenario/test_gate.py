@@ -35,6 +35,10 @@ class Suite:
         for name, text in texts.items():
             (self.folder / f"test_{name}.py").write_text(text)
 
+    def put_in(self, **lanes):
+        for name, lane in lanes.items():
+            gate._BY_NAME[name] = replace(gate._BY_NAME[name], lane=lane)
+
     def make(self, *words):
         """Return the exit status, and the shards that were tried."""
         before = len(tries.read())
@@ -101,7 +105,7 @@ def test_meets():
 
 
 def test_a_shard_of_the_background_gives_way_to_the_labs_and_takes_none_of_its_results(suite):
-    gate._BY_NAME["b"] = replace(gate._BY_NAME["b"], lane=Lane.BACKGROUND)
+    suite.put_in(a=Lane.CONTAINERS, b=Lane.BACKGROUND)
     played, begun = suite.folder / "results.json", suite.folder / "begun"
     run.results.write([Result("server killed", 1.0, [])], suite.folder / "made")
     plays = f"import shutil\nshutil.copy('{suite.folder}/made/results.json', '{played}')\n"
@@ -111,15 +115,14 @@ def test_a_shard_of_the_background_gives_way_to_the_labs_and_takes_none_of_its_r
     assert {one.shard: len(one.scenarios) for one in tries.read()} == {"a": 1, "b": 0}
 
 
-def test_a_shard_whose_times_count_runs_alone(suite, capsys):
-    gate._BY_NAME["a"] = replace(gate._BY_NAME["a"], lane=Lane.BACKGROUND)
-    gate._BY_NAME["b"] = replace(gate._BY_NAME["b"], lane=Lane.ALONE)
+def test_no_shard_of_the_background_runs_beside_one_on_kernels(suite, capsys):
+    suite.put_in(a=Lane.BACKGROUND, b=Lane.ALONE)
     assert suite.make() == (0, ["a", "b"])
     assert re.findall(r"== (\w[,:])", capsys.readouterr().out) == ["a,", "a:", "b,", "b:"]
 
 
 def test_an_interrupt_ends_the_background_too(suite):
-    gate._BY_NAME["b"] = replace(gate._BY_NAME["b"], lane=Lane.BACKGROUND)
+    suite.put_in(a=Lane.CONTAINERS, b=Lane.BACKGROUND)
     begun, waits = suite.folder / "begun", suite.folder / "waits"
     suite.write(a=meeting(waits, begun) + INTERRUPTS, b=meeting(begun, suite.folder / "never"))
     assert suite.make()[0] == 130
