@@ -93,6 +93,9 @@ def test_a_pair_that_was_built_by_hand_is_taken_over(kind: str, record: Callable
         told_of |= {
             line.split()[1].replace(":", "@") for line in foreseen["changed"] if line.startswith("role ")
         }
+        # Its sizes belong to it. Once it is on, the server itself fills in those that were -1.
+        if "performance_schema" in told_of:
+            told_of |= {name for name in before if name.startswith("performance_schema_")}
         after = _as_it_runs(lab)
         differing = {
             name: (before.get(name), after.get(name))

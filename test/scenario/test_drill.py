@@ -182,7 +182,9 @@ def test_an_operator_pauses_the_array_and_pulls_a_plug(with_sbd: Lab, say: Calla
     assert [one["fenced"] for one in found["steps"]] == [[], [home]]
 
 
-def test_a_bmc_that_lies_fails_its_step_and_harms_nobody(converged: Lab) -> None:
+def test_a_bmc_that_lies_fails_its_step_and_harms_nobody(converged: Lab, session: Session) -> None:
+    # The nodes remember the failure, and then refuse each step that relies on fencing.
+    session.touched()
     lab, passive = converged, converged.peer(home_of(converged))
     lab.verb("bmc", passive, "--lies")
     try:
