@@ -174,8 +174,10 @@ def _upgrade(stage: Stage, release: Path) -> None:
     if is_mariadb:
         with pytest.raises(AssertionError, match="ERROR 1020") if has_conflicts else nullcontext():
             update_concurrently(stage)
-    online = lab.runner("pending", "apply=True")
+    # MySQL without backups gives up its binlog, which takes a start. The switchover after the upgrade is that one.
+    online = lab.runner("pending", "apply=True", f"online={not is_mariadb}")
     assert "outage" not in online and "error" not in online, online
+    assert list(online.get("waiting", ())) == ([] if is_mariadb else ["log_bin"]), online
     assert ("innodb_io_capacity" in online["online"]) == is_format_1, online
     # That release had the server's own 25, as today's has.
     assert ("innodb_buffer_pool_dump_pct" in online["online"]) != is_format_1, online
