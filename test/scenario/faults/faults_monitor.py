@@ -20,7 +20,7 @@ from scenario import budgets
 from scenario.at_once import of_each
 from scenario.budgets import Budget
 from scenario.faults import count_arp, injections
-from scenario.faults.faults import CALM, DEVICES, strike
+from scenario.faults.faults import CALM, DEVICES, PIDS, strike
 from scenario.faults.faults_network import lose_clients
 from scenario.faults.faults_patience import ridden_out
 from scenario.lab import ARRAY_CARD, ROUTER, Lab
@@ -268,7 +268,8 @@ def plant_links(stage: Stage) -> None:
     )
     lab.ask(stage.active, f"echo precious >{_OF_ROOT}; runuser -u mysql -- sh -ec {shlex.quote(plant)}")
     try:
-        strike(stage, injections.hung_server(stage.lab))
+        # Not the drill's fault, which finds the server by the pid file.
+        strike(stage, f"kill -STOP {PIDS}")
         stage.wait_home(stage.active)
         assert lab.ask(stage.active, f"head -c 99 {_OF_ROOT}*").stdout == "precious\n"
     finally:
