@@ -27,7 +27,7 @@ from scenario.chaos.chaos_rules import (
 )
 from scenario.chaos.chaos_work import WORK
 from scenario.faults import injections, scenarios
-from scenario.faults.faults import CALM, WAKE
+from scenario.faults.faults import CALM, PIDS, WAKE
 from scenario.faults.faults_network import LOSS
 from scenario.faults.faults_node import NO_MEMORY, busy
 from scenario.lab import Lab
@@ -42,6 +42,8 @@ WEIGHTS = {
     "array lost while the server starts": 0.0,
     "orchestration in a failover": 0.0,
 }  # fmt: skip
+# Not the drill's fault, which goes by the pid file: a pair may strike a server that starts, and has none yet.
+_KILL_SERVER = f"kill -9 {PIDS}"
 
 
 def _by_lab(*calls: str) -> Harm:
@@ -115,8 +117,8 @@ def _of_either(part: str) -> tuple[Fault, ...]:
                 budget=budgets.LOST_PATH, loses=frozenset({path})) for path in paths),
         Fault(f"{part} without processor time", busy, part, 1.0, cases("A7"), traits=slow),
         Fault(f"clock of the {part} jumps", _jump_clock, part, 0.5, cases("A10")),
-        Fault(f"server of the {part} killed", _by_script(injections.killed_server), part, 3.0, cases("D1"), budget=budgets.FAILOVER,
-              explained=("db-server",), traits=server),
+        Fault(f"server of the {part} killed", _by_script(lambda _: _KILL_SERVER), part, 3.0, cases("D1"),
+              budget=budgets.FAILOVER, explained=("db-server",), traits=server),
         Fault(f"{part} out of memory", _by_script(lambda _: NO_MEMORY), part, 1.0, cases("A8"), budget=budgets.FAILOVER,
               explained=("db-server",), traits=server),
     )  # fmt: skip
