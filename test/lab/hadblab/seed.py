@@ -55,8 +55,8 @@ def _identity(topology: Topology, node: Node) -> Files:
     files = {"etc/hostname": File(f"{node.name}\n"), "etc/hosts": File(_hosts(topology))}
     for position, card in enumerate(node.interfaces):
         # A node's storage ports belong to its adapter: ifupdown would take them down
-        # at shutdown, under disks that are still in use.
-        is_adapter = node.role == "node" and card.network in topology.iscsi.portals
+        # at shutdown, under disks that are still in use. A container has no adapter.
+        is_adapter = node.role == "node" and not node.container and card.network in topology.iscsi.portals
         if card.address and not is_adapter:
             prefix = topology.networks[card.network].prefix
             text = f"auto vec{position}\niface vec{position} inet static\n    address {card.address}/{prefix}\n"
