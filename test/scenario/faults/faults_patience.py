@@ -38,7 +38,9 @@ def ridden_out(stage: Stage, cause: str) -> Iterator[None]:
     yield
     stage.watch(CALM)
     assert stage.server(stage.active) == server, "the server was restarted or moved"
-    last = stage.lab.runner("history", "days=0.01")["history"][-1]
+    history = stage.lab.runner("history", "days=0.01")["history"]
+    # That clients have queued behind the stall is an entry of its own.
+    last = [entry for entry in history if "clients waited" not in entry][-1]
     assert f"stalled on {stage.active}" in last and cause in last, last
 
 

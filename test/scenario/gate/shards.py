@@ -178,7 +178,7 @@ SHARDS = (
     Shard("clusters", _in("clusters")),
     Shard("monitoring", _in("monitoring"), lane=Lane.CONTAINERS),
     Shard("waiting", _in("waiting"), lane=Lane.CONTAINERS),
-    Shard("second-site", _in("second_site"), lane=Lane.CONTAINERS),
+    Shard("second-site", _in("second_site"), needs=_MYSQL_8, lane=Lane.CONTAINERS),
     Shard("adopt", _in("adopt")),
     Shard(
         "upgrade",
