@@ -119,10 +119,10 @@ def test_every_execution_function_refuses_with_the_error_that_salt_expects(tmp_p
     assert json.loads(done.stdout)["local"] == dict.fromkeys(names, "no")
 
 
-def test_older_modules_are_refused_without_a_traceback(tmp_path: Path) -> None:
-    done = salt_call(
-        tmp_path, "state.apply", "hadb", *ON_A_NODE, older="def release():\n    return '1.0.0'\n"
-    )
+@pytest.mark.parametrize("functions", [["release"], ["document"], ["document", "release"]], ids=str)
+def test_older_modules_are_refused_without_a_traceback(tmp_path: Path, functions: list[str]) -> None:
+    older = "".join(f"def {name}():\n    return '1.0.0'\n" for name in functions)
+    done = salt_call(tmp_path, "state.apply", "hadb", *ON_A_NODE, older=older)
     assert done.returncode == 1
     assert SYNC in done.stdout and "Total states run:     1" in done.stdout
     assert "Traceback" not in done.stdout + done.stderr
