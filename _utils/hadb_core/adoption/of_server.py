@@ -106,6 +106,15 @@ def temporary_files(variables: Mapping[str, str], config: str) -> Iterator[Item]
             )
 
 
+def instruments(variables: Mapping[str, str], config: str) -> Iterator[Item]:
+    """Yield that hadb's agent turns a part of MariaDB's performance schema on; see its ``find_instruments``."""
+    is_chosen = {"performance_schema", "skip_performance_schema"} & db_config.of_server(config).keys()
+    if variables.get("performance_schema") == "OFF" and not is_chosen:
+        yield changed(
+            "server performance_schema", "OFF", "ON, only what shows open transactions", _NEXT_START
+        )
+
+
 def mount(
     table: Sequence[mounts.Mount], storage: Mapping[str, Any], devices: Sequence[str]
 ) -> Iterator[Item]:

@@ -77,6 +77,7 @@ def adoption(host: Host, document: Document) -> dict[str, list[str]]:
     settings += of_server.paths(existing, mount_point)
     if document["pacemaker"]["agents"] == "hadb":
         settings += of_server.temporary_files(variables, config)
+        settings += of_server.instruments(variables, config) if flavour == "mariadb" else ()
     return items.by_fate([*settings, *of_server.accounts(contents, facts, target, config, resolves_names)])
 
 

@@ -1,4 +1,4 @@
-"""The preview names each variable that hadb's agent sets for temporary files."""
+"""The preview names each variable that hadb's agent sets."""
 
 from __future__ import annotations
 
@@ -28,3 +28,13 @@ def test_each_limit_of_the_agent_is_announced():
 def test_what_the_pillar_sets_stays():
     assert told(VARIABLES, CONFIG + "tmpdir = /scratch\n") == {"innodb_temp_data_file_path"}
     assert "tmp_disk_table_size" not in told(VARIABLES, CONFIG + "tmp_disk_table_size = 1G\n")
+
+
+def test_the_performance_schema_is_announced_unless_it_runs_or_the_pillar_decides():
+    def is_announced(now, more=""):
+        return bool(list(of_server.instruments({"performance_schema": now}, CONFIG + more)))
+
+    assert is_announced("OFF")
+    assert not is_announced("ON")
+    assert not is_announced("OFF", "performance_schema = OFF\n")
+    assert not is_announced("OFF", "skip_performance_schema\n")
