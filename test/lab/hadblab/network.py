@@ -9,6 +9,9 @@ from hadblab.addresses import bridge, mac, own_namespace, tap
 from hadblab.topology import Network, Node, Topology, UnknownNameError
 
 Commands = list[list[str]]
+# systemd sets this on a machine, and cannot in a container. With the kernel's 10, a burst of Corosync's log waits for the journal
+# while it holds a spinlock (libqb, log_thread.c), at realtime priority.
+_JOURNALS_QUEUE = "net.unix.max_dgram_qlen=512"
 # Where the packets of a cut link go: a bridge that nobody is connected to.
 _VOID = "br-void"
 # A cut card's packets are caught before a cable's own redirection sees them.
@@ -49,7 +52,8 @@ def create(namespace: str, topology: Topology) -> Commands:
     ip = ["ip", "-n", namespace]
     commands = [["ip", "netns", "add", namespace], [*ip, "link", "set", "lo", "up"]]
     commands += [[*ip, "link", "add", _VOID, "type", "bridge"], [*ip, "link", "set", _VOID, "up"]]
-    commands += [["ip", "netns", "add", own_namespace(namespace, node.name)] for node in topology.nodes.values() if node.is_container]
+    for own in (own_namespace(namespace, node.name) for node in topology.nodes.values() if node.is_container):
+        commands += [["ip", "netns", "add", own], ["ip", "netns", "exec", own, "sysctl", "--quiet", _JOURNALS_QUEUE]]
     for network in topology.networks.values():
         commands += _bridge(ip, network) if network.kind == "bridge" else []
         for node in topology.on_network(network.name):

@@ -16,7 +16,7 @@ def lines(commands: list[list[str]]) -> list[str]:
 def test_everything_is_made_inside_the_namespace():
     commands = network.create("ns", default())
     assert commands[0] == ["ip", "netns", "add", "ns"]
-    assert all(command[1:3] == ["-n", "ns"] or command[:3] == ["ip", "netns", "add"] for command in commands[1:])
+    assert all(command[1:3] == ["-n", "ns"] or (command[1] == "netns" and command[3].startswith("ns.")) for command in commands[1:])
 
 
 def test_no_way_leads_out():
