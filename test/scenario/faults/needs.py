@@ -66,6 +66,8 @@ KERNEL = (
     "split brain, slow bmcs",
     "clients of the active lost after a move",
     "clients of the active lost without salt",
+    # Its uptime is this machine's, so the monitor cannot tell that a fencing began before the boot.
+    "split brain, bmcs slower than the delay",
     # It has no sysctl and no reboot, and its cards outlive it.
     "both cables cut, pings are dropped",
     *_names(faults_upgrade.SCENARIOS),
