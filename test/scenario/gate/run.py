@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import shutil
 import signal
@@ -11,17 +10,15 @@ import sys
 import time
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import BinaryIO
 
 import steps
 
 from scenario import containers, product, results
-from scenario.gate.shards import Lane, Shard
+from scenario.gate.shards import Shard
 from scenario.gate.tries import Try
 from scenario.lab import CHECKOUT, commit
 
 _REPORTS = CHECKOUT / "build/faults"
-_NICEST = 19
 # What a caller's shell has of these would make the shard another one.
 _CLEARED = (
     *("SITE", "DISTRO", "SALT", containers.CHOSEN),
@@ -46,76 +43,51 @@ def _pytest_of(shard: Shard) -> Path:
     return Path(sys.prefix).with_name(shard.venv) / "bin/pytest"
 
 
-class Running:
-    """A shard whose pytest has been started. One of the background writes to ``log``, others to the terminal."""
-
-    def __init__(self, shard: Shard) -> None:
-        self.shard, self.log = shard, _REPORTS / f"{shard.name}.log"
-        self._report = _REPORTS / f"{shard.name}.xml"
-        self._report.unlink(missing_ok=True)
-        self._code, self._commit, self._began = product.fingerprint(), commit(), time.monotonic()
-        self._is_interrupted = False
-        if shard.lane is Lane.BACKGROUND:
-            _REPORTS.mkdir(parents=True, exist_ok=True)
-            with self.log.open("wb") as log:
-                self._pytest = self._start(log)
-            _give_way(self._pytest.pid)
-        else:
-            for stale in (_played(), results.KERNELS):
-                stale.unlink(missing_ok=True)
-            self._pytest = self._start(None)
-
-    def interrupt(self) -> None:
-        """Tell pytest, once. It takes the lab down, and records no failure that the interrupt has caused."""
-        if not self._is_interrupted:
-            print(f"\ninterrupted: waiting for {self.shard.name} to clean up", flush=True)
-            self._pytest.send_signal(signal.SIGINT)
-        self._is_interrupted = True
-
-    def ended(self) -> Try | None:
-        """Return what it has found, also until an interrupt; None while it runs."""
-        if (exit_code := self._pytest.poll()) is None:
-            return None
-        found = steps.read(self._report) if self._report.exists() else steps.Report()
-        failures = list(found.failures)
-        if not self._is_interrupted and not failures and (exit_code or not found.passed):
-            failures.append(f"pytest exited with {exit_code}, after {found.passed} tests")
-        had_lab = self.shard.lane is not Lane.BACKGROUND
-        return Try(
-            self.shard.name,
-            # The lab pushes the checkout before each run of Salt, so the result may be of neither version.
-            self._code if product.fingerprint() == self._code else f"{self._code}, edited meanwhile",
-            self._commit,
-            f"{datetime.now(timezone.utc):%Y-%m-%d}",
-            round(time.monotonic() - self._began),
-            found.passed,
-            found.skips.total(),
-            failures,
-            self._is_interrupted,
-            kernels=results.kernels() if had_lab else [],
-            scenarios=results.read(_played()) if had_lab and _played().exists() else [],
-        )
-
-    def _start(self, output: BinaryIO | None) -> subprocess.Popen[bytes]:
-        inherited = {name: value for name, value in os.environ.items() if name not in _CLEARED}
-        # In a session of its own, Ctrl-C reaches neither pytest nor its programs.
-        return subprocess.Popen(
-            [_pytest_of(self.shard), "-q", f"--junit-xml={self._report}", *self.shard.arguments],
-            cwd=CHECKOUT,
-            env={**inherited, "HADB_FAULTS": "all", **self.shard.environment},
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=output,
-            start_new_session=True,
-        )
+def try_once(shard: Shard) -> Try:
+    """Run a shard with its output on the terminal. After an interrupt, return what it had found until then."""
+    report, played = _REPORTS / f"{shard.name}.xml", results.BUILD / "results.json"
+    for stale in (report, played, results.KERNELS):
+        stale.unlink(missing_ok=True)
+    code, last_commit, began = product.fingerprint(), commit(), time.monotonic()
+    exit_code, is_interrupted = _run(
+        [str(_pytest_of(shard)), "-q", f"--junit-xml={report}", *shard.arguments], shard
+    )
+    found = steps.read(report) if report.exists() else steps.Report()
+    failures = list(found.failures)
+    if not is_interrupted and not failures and (exit_code or not found.passed):
+        failures.append(f"pytest exited with {exit_code}, after {found.passed} tests")
+    if product.fingerprint() != code:
+        # The lab pushes the checkout before each run of Salt, so the result is of neither version.
+        code = f"{code}, edited meanwhile"
+    return Try(
+        shard.name,
+        code,
+        last_commit,
+        f"{datetime.now(timezone.utc):%Y-%m-%d}",
+        round(time.monotonic() - began),
+        found.passed,
+        found.skips.total(),
+        failures,
+        is_interrupted,
+        kernels=results.kernels(),
+        scenarios=results.read(played) if played.exists() else [],
+    )
 
 
-def _played() -> Path:
-    return results.BUILD / "results.json"
-
-
-def _give_way(pid: int) -> None:
-    os.setpriority(os.PRIO_PROCESS, pid, _NICEST)
-    # A kernel that has this file shares the processors among sessions first.
-    with contextlib.suppress(FileNotFoundError):
-        Path(f"/proc/{pid}/autogroup").write_text(str(_NICEST), encoding="ascii")
+def _run(argv: list[str], shard: Shard) -> tuple[int, bool]:
+    inherited = {name: value for name, value in os.environ.items() if name not in _CLEARED}
+    environment = {**inherited, "HADB_FAULTS": "all", **shard.environment}
+    # In a session of its own, Ctrl-C reaches pytest once and its programs never. It then takes the lab down, and
+    # records no failure that the interrupt has caused.
+    pytest = subprocess.Popen(
+        argv, cwd=CHECKOUT, env=environment, stdin=subprocess.DEVNULL, start_new_session=True
+    )
+    is_interrupted = False
+    while True:
+        try:
+            return pytest.wait(), is_interrupted
+        except KeyboardInterrupt:
+            if not is_interrupted:
+                print("\ninterrupted: taking the lab down", flush=True)
+                pytest.send_signal(signal.SIGINT)
+            is_interrupted = True

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from enum import Enum
 
 from scenario import containers
 from scenario.faults import (
@@ -36,14 +35,6 @@ FROM_SNAPSHOT = "HADB_FROM_SNAPSHOT"
 """In pytest's environment: start from the cluster that an earlier shard has built."""
 
 
-class Lane(Enum):
-    """What may run at the same time as a shard."""
-
-    ALONE = "nothing: the nodes' kernels leave no processor time, or its times count"
-    CONTAINERS = "one shard of the background"
-    BACKGROUND = "one shard in containers, from which it gets the processor time that is left"
-
-
 @dataclass(frozen=True)
 class Shard:
     """One run of pytest.
@@ -65,7 +56,6 @@ class Shard:
     options: tuple[str, ...] = ()
     venv: str = "venv"
     needs: tuple[str, ...] = ()
-    lane: Lane = Lane.ALONE
 
     @property
     def arguments(self) -> list[str]:
@@ -83,8 +73,7 @@ def _played(names: Iterable[str]) -> tuple[str, ...]:
 
 
 def _built(name: str, tests: tuple[str, ...], without: tuple[str, ...] = (), **environment: str) -> Shard:
-    lane = Lane.CONTAINERS if containers.CHOSEN in environment else Lane.ALONE
-    return Shard(name, tests, without, {FROM_SNAPSHOT: "1", **environment}, lane=lane)
+    return Shard(name, tests, without, {FROM_SNAPSHOT: "1", **environment})
 
 
 def _on_kernels(name: str, scenarios: Iterable[str]) -> Shard:
@@ -174,11 +163,11 @@ SHARDS = (
     Shard("stock-salt", _in("stock_salt")),
     Shard("kitchen", _in("kitchen"), needs=("bundle check",)),
     Shard("ports", _in("ports"), _FIREWALLD),
-    Shard("firewalld", _FIREWALLD, lane=Lane.CONTAINERS),
+    Shard("firewalld", _FIREWALLD),
     Shard("clusters", _in("clusters")),
-    Shard("monitoring", _in("monitoring"), lane=Lane.CONTAINERS),
-    Shard("waiting", _in("waiting"), lane=Lane.CONTAINERS),
-    Shard("second-site", _in("second_site"), needs=_MYSQL_8, lane=Lane.CONTAINERS),
+    Shard("monitoring", _in("monitoring")),
+    Shard("waiting", _in("waiting")),
+    Shard("second-site", _in("second_site"), needs=_MYSQL_8),
     Shard("adopt", _in("adopt")),
     Shard(
         "upgrade",
@@ -191,21 +180,14 @@ SHARDS = (
     # One run for each format of a cluster. The tools' shards have those of backups.
     Shard("format-1", _upgrade(released.FORMAT_1), environment={"DISTRO": "debian12", "SALT": "3006.24"}),
     Shard("format-2", _in("upgrade", "the_sbd_of_1_1_is_made_safe_and_its_off_site_backup_restored")),
-    Shard("orchestration", ("test/orchestration",), _SHARED_MASTER, lane=Lane.BACKGROUND),
-    Shard("shared-master", _SHARED_MASTER, lane=Lane.BACKGROUND),
-    Shard(
-        "salt-3006",
-        ("test/orchestration",),
-        options=("-m", "old_salt"),
-        venv="venv-3006",
-        lane=Lane.BACKGROUND,
-    ),
+    Shard("orchestration", ("test/orchestration",), _SHARED_MASTER),
+    Shard("shared-master", _SHARED_MASTER),
+    Shard("salt-3006", ("test/orchestration",), options=("-m", "old_salt"), venv="venv-3006"),
     Shard(
         "tools",
         ("test/tool",),
         options=("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed"),
         needs=_MYSQL_8,
-        lane=Lane.BACKGROUND,
     ),
     Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed"), needs=_MYSQL_8),
 )

@@ -12,7 +12,7 @@ from scenario import product
 from scenario.gate import __main__ as gate
 from scenario.gate import run, tries
 from scenario.gate.report import Report
-from scenario.gate.shards import Lane, Shard
+from scenario.gate.shards import Shard
 from scenario.gate.tries import Try
 from scenario.lab import CHECKOUT
 from scenario.results import Result
@@ -34,10 +34,6 @@ class Suite:
     def write(self, **texts):
         for name, text in texts.items():
             (self.folder / f"test_{name}.py").write_text(text)
-
-    def put_in(self, **lanes):
-        for name, lane in lanes.items():
-            gate._BY_NAME[name] = replace(gate._BY_NAME[name], lane=lane)
 
     def make(self, *words):
         """Return the exit status, and the shards that were tried."""
@@ -89,44 +85,6 @@ def test_a_fix_replays_what_has_failed_and_the_rest_is_called_other_code(suite, 
     printed = capsys.readouterr().out
     assert re.search(r"\| b \| passed .* other: code1", printed) and "Tries that failed: 1." in printed
     assert suite.make("--shards", "outdated") == (0, ["b"])
-
-
-def meeting(here, other):
-    """Return a test that passes only while the test of the other file runs too."""
-    return f"""import pathlib, time
-def test_meets():
-    pathlib.Path('{here}').touch()
-    for _ in range(600):
-        if pathlib.Path('{other}').exists():
-            return
-        time.sleep(0.1)
-    assert False
-"""
-
-
-def test_a_shard_of_the_background_gives_way_to_the_labs_and_takes_none_of_its_results(suite):
-    suite.put_in(a=Lane.CONTAINERS, b=Lane.BACKGROUND)
-    played, begun = suite.folder / "results.json", suite.folder / "begun"
-    run.results.write([Result("server killed", 1.0, [])], suite.folder / "made")
-    plays = f"import shutil\nshutil.copy('{suite.folder}/made/results.json', '{played}')\n"
-    is_nice = "import os\ndef test_nice(): assert os.nice(0) == 19\n"
-    suite.write(a=plays + meeting(played, begun), b=meeting(begun, played) + is_nice)
-    assert suite.make()[0] == 0
-    assert {one.shard: len(one.scenarios) for one in tries.read()} == {"a": 1, "b": 0}
-
-
-def test_no_shard_of_the_background_runs_beside_one_on_kernels(suite, capsys):
-    suite.put_in(a=Lane.BACKGROUND, b=Lane.ALONE)
-    assert suite.make() == (0, ["a", "b"])
-    assert re.findall(r"== (\w[,:])", capsys.readouterr().out) == ["a,", "a:", "b,", "b:"]
-
-
-def test_an_interrupt_ends_the_background_too(suite):
-    suite.put_in(a=Lane.CONTAINERS, b=Lane.BACKGROUND)
-    begun, waits = suite.folder / "begun", suite.folder / "waits"
-    suite.write(a=meeting(waits, begun) + INTERRUPTS, b=meeting(begun, suite.folder / "never"))
-    assert suite.make()[0] == 130
-    assert [(one.is_interrupted, one.failures) for one in tries.read()] == [(True, [])] * 2
 
 
 def test_no_further_shard_begins_that_would_end_too_late(suite):
