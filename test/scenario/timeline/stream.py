@@ -10,9 +10,10 @@ from contextlib import suppress
 
 from hadblab import ssh
 from hadblab.rundir import RunDir
+from scenario.verdict import events
 
-# A connection of its own that notices within seconds that its node froze or lost its power. Both limits also apply to
-# the login, which is slow on a node that is rejoining; a boot takes longer than either.
+# A connection of its own that notices within seconds that its node froze. Both limits also apply to the login, which
+# is slow on a node that is rejoining.
 _SSH = ["-o", "ControlPath=none", "-o", "ControlMaster=no", "-o", "ConnectTimeout=8", "-o", "ServerAliveInterval=1",
         "-o", "ServerAliveCountMax=8"]  # fmt: skip
 _RETRY_SECONDS = 0.25
@@ -49,6 +50,7 @@ class Stream:
     def start(self) -> None:
         """Start following and return at once."""
         self._thread.start()
+        threading.Thread(target=self._hang_up_at_power_cuts, daemon=True).start()
 
     def stop(self) -> None:
         """Stop following; nothing is taken any more when this returns."""
@@ -69,6 +71,19 @@ class Stream:
                 self._receive(self._process)
                 self._process.kill()
             self._stopped.wait(_RETRY_SECONDS)
+
+    def _hang_up_at_power_cuts(self) -> None:
+        """A container is back, and may have the database, before ssh gives its last boot up."""
+        size, since = 0, time.monotonic()
+        while not self._stopped.wait(_RETRY_SECONDS):
+            if self._run.events.stat().st_size == size:
+                continue
+            log = self._run.events.read_bytes()
+            size, powers = len(log), events.powers(events.parse(log.decode().splitlines(keepends=True)))
+            if cuts := [one.at for one in powers if one.node == self._node and one.cut and one.at > since]:
+                since = max(cuts)
+                if self._process:
+                    self._process.kill()
 
     def _tell(self, process: subprocess.Popen[str]) -> None:
         assert process.stdin
