@@ -16,7 +16,8 @@ def lines(commands: list[list[str]]) -> list[str]:
 def test_everything_is_made_inside_the_namespace():
     commands = network.create("ns", default())
     assert commands[0] == ["ip", "netns", "add", "ns"]
-    assert all(command[1:3] == ["-n", "ns"] or (command[1] == "netns" and command[3].startswith("ns.")) for command in commands[1:])
+    others = lines([command for command in commands[1:] if command[1:3] != ["-n", "ns"]])
+    assert all(line.startswith(("ip netns add ns.", "ip netns exec ns.")) for line in others)
 
 
 def test_no_way_leads_out():
