@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from pages import table
 
@@ -75,7 +75,13 @@ class Report:
         parts = [
             f"{self.summary()} {self.on_this_code()}",
             self.of_shards(),
-            _table_if_any(("failed try", "code", "failure"), list(self._failures())),
+            _table_if_any(
+                ("failed try", "code", "failures", "the first"),
+                [
+                    (one.shard, one.product, len(one.failures), _cell(one.failures[0]))
+                    for one in self._failed_tries
+                ],
+            ),
             f"{cases}.",
             _table_if_any(
                 ("scenario", "outage", "budget", "fenced", "writes", "verdict"),
@@ -95,10 +101,6 @@ class Report:
         tests = f"{last.passed}, {last.skipped} skipped" if last.skipped else last.passed
         code = "this" if last.product == self._product else f"other: {last.product}, commit {last.commit}"
         return name, verdict, tests, clock(last.seconds), tries, last.day, ", ".join(last.kernels), code
-
-    def _failures(self) -> Iterator[Sequence[str]]:
-        for one in self._failed_tries:
-            yield from ((one.shard, one.product, _cell(failure)) for failure in one.failures)
 
     def _causes(self) -> tuple[list[Result], list[Result]]:
         asked = [one for one in self.scenarios() if one.cause]

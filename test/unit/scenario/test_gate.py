@@ -87,6 +87,11 @@ def test_a_fix_replays_what_has_failed_and_the_rest_is_called_other_code(suite, 
     assert suite.make("--shards", "outdated") == (0, ["b"])
 
 
+def test_a_failed_try_has_one_row_however_many_tests_failed():
+    page = Report("a", [replace(TRY, failures=["a row is lost", "a table is lost"])], "code1").markdown()
+    assert "| a | code1 | 2 | a row is lost |" in page and "a table is lost" not in page
+
+
 def test_no_further_shard_begins_that_would_end_too_late(suite):
     assert suite.make("--minutes", "20") == (1, ["a"])
     assert suite.make("--minutes", "20", "--shards", "b,a") == (0, ["b", "a"]), "a is known to be quick"
