@@ -97,10 +97,13 @@ def test_a_share_that_hangs_in_a_backup_stops_neither_commits_nor_a_switchover(s
         _wait_status(site, "nothing is archived to /backup since")
         waited = writer.read().longest_gap(time.monotonic()).seconds
         assert waited < 10
+        # A switchover refuses while a backup runs.
+        until(
+            lambda: site.ask(home, "systemctl show -P MainPID hadb-backup").stdout.strip() == "0",
+            _SECONDS,
+            "the backup has not given up on its share",
+        )
         moved = site.runner("switchover")
-        # It refuses until the backup has given up on its share, which happens at about this time.
-        if "this would end the scheduled backup" in moved.get("error", ""):
-            moved = site.runner("switchover", "force=True")
         assert "outage" in moved, moved
     finally:
         writer.stop()
