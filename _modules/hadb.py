@@ -5,7 +5,7 @@ from typing import Any
 
 import hadb_look
 from hadb_core import arguments
-from hadb_core.ops import apt, existing_cluster, history, leases, network, node, support_data, survey
+from hadb_core.ops import apt, existing_cluster, history, network, node, support_data, survey
 from hadb_core.ops import facts as facts_ops
 from hadb_core.orch import due, lease
 from hadb_core.settings import Document
@@ -61,24 +61,6 @@ def look(
         salt 'db*' hadb.look
     """
     return hadb_look.look(globals(), code, pillar, saltenv, turn, parameters)
-
-
-def turn(claim: lease.Claim, give_back: bool = False) -> lease.Answer:
-    """
-    Internal. Take or renew this node's lease of the turn for a run of a master, and say who else has it.
-
-    claim
-        What the run says of itself.
-    give_back
-        End that run's lease instead.
-
-    CLI Example:
-
-    .. code-block:: bash
-
-        salt db1 hadb.turn '{who: me, lock: mine, number: 1.0, has_begun: false, is_urgent: false}' give_back=True
-    """
-    return leases.turn(host(globals()), claim, give_back)
 
 
 def faults() -> list[str]:
@@ -251,7 +233,7 @@ def facts(
     pillar
         What counts besides the minion's own for this job. It may only have keys under ``hadb:pacemaker``.
     turn
-        A claim as for ``hadb.turn``, which is made first. Its answer is added as ``turn``.
+        A claim as for ``hadb_lease.turn``, which is made first. Its answer is added as ``turn``.
     parameters
         The checksums of the formula's parameter files. A file that the minion has cached like that is not fetched.
 

@@ -22,6 +22,8 @@ from hadb_core.orch import interruption, remote
 _PATIENT = {"timeout": 15, "gather_job_timeout": 30}
 # A node that installs packages on a slow disk may not answer for this long.
 _PATIENT_WITH_STATES = {**_PATIENT, "timeout": 60}
+# A quick question gives one slow node up after 15 s. To ask that node at the same moment would only burden it.
+_PATIENT_WHEN_QUICK = {"timeout": 20, "gather_job_timeout": 25}
 # For the question what has become of a job. A minion that is down costs this much more.
 _BRIEF = {"timeout": 5, "gather_job_timeout": 5}
 # Seconds that states wait for a minion's other states at most, and between two looks at those.
@@ -83,7 +85,8 @@ class Jobs:
         """
         accepted = self._accepted()
         known = [minion for minion in nodes.values() if minion in accepted or not accepted]
-        patience = _PATIENT_WITH_STATES if function == "state.sls" else _PATIENT
+        usual = _PATIENT_WHEN_QUICK if quick else _PATIENT
+        patience = _PATIENT_WITH_STATES if function == "state.sls" else usual
         how = {"arg": list(arg), "kwarg": kwarg, "tgt_type": "list", **patience}
         if metadata:
             how["metadata"] = metadata

@@ -199,7 +199,7 @@ def test_a_run_holds_the_nodes_against_another_master_and_its_job_outlives_its_d
         "has_begun": False,
         "is_urgent": False,
     }
-    of_another = f"salt -L db1,db2 hadb.turn '{json.dumps(claim)}'"
+    of_another = f"salt -L db1,db2 hadb_lease.turn '{json.dumps(claim)}'"
     with _started(built, "salt-run hadb.maintain db1"):
         _await(built, "begun move")
         until(lambda: _has_renewed(built), _SECONDS, "the lease is not renewed")

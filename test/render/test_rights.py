@@ -22,8 +22,8 @@ HARMLESS = {
     "hadb.said": {"days"},
     "hadb.simulated_upgrade": {"progress"},
     "hadb.surroundings": {"seconds"},
-    "hadb.turn": {"claim", "give_back"},
     "hadb.version": {"code", "refresh"},
+    "hadb_lease.turn": {"claim", "give_back"},
 }
 # A test here or in test_hadb_look.py shows that each is refused or has no effect.
 GUARDED = {

@@ -18,7 +18,7 @@ _FIELDS = {"who": str, "lock": str, "number": float, "has_begun": bool, "is_urge
 _SIZE = 2048
 
 
-@remote("hadb.turn")
+@remote("hadb_lease.turn")
 def turn(host: Host, claim: lease.Claim, give_back: bool = False) -> lease.Answer:
     """Take or renew the lease for a run, or give it back."""
     _refuse_malformed(claim)

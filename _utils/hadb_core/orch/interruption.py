@@ -17,8 +17,9 @@ _HARMLESS = {
     "file": {"file_exists", "lstat", "read"},
     "hadb": {
         *("adoption", "answering", "collect", "collected", "facts", "half_installed"),
-        *("living", "look", "said", "simulated_upgrade", "surroundings", "turn", "version"),
+        *("living", "look", "said", "simulated_upgrade", "surroundings", "version"),
     },
+    "hadb_lease": {"turn"},
     "hadrill": {"inspect", "look", "lost", "notice"},
     "ipmitool": {"known_keys", "passwords"},
     "pacemaker": {"adoption", "headline", "takeover"},

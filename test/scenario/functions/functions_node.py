@@ -65,7 +65,8 @@ NODE = (
     Call("hadb.look", PASSIVE, {},
          lambda a, k: a["corosync_pending"]["impact"] == "none" and a["states"] and a["facts"]["clients"]),
     State("hadb.node_reported", PASSIVE, {}, lambda a, k: a["comment"] == "This node is part of the cluster"),
-    Call("hadb.turn", PASSIVE, {"claim": _CLAIM, "give_back": True}, lambda a, k: a == {}, shows="test -s /run/hadb-turn.json"),
+    Call("hadb_lease.turn", PASSIVE, {"claim": _CLAIM, "give_back": True}, lambda a, k: a == {},
+         shows="test -s /run/hadb-turn.json"),
     Call("hadb.half_installed", PASSIVE, {}, lambda a, k: a is False),
     Call("hadb.facts", PASSIVE, {"topics": _TOPICS}, lambda a, k: set(a) == {*_TOPICS, "digest", "release"}
          and not any(isinstance(found, dict) and "error" in found for found in a.values())

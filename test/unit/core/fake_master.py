@@ -77,7 +77,7 @@ class FakeMaster:
 
     def cmd(self, tgt: list[str], fun: str, **how: Any) -> dict[str, Any]:
         inspect.signature(self.jobs._answers).bind(tgt, fun, **how)
-        if fun == "hadb.turn":
+        if fun == "hadb_lease.turn":
             return {minion: {"ret": self.turn(minion, **how["kwarg"]), "retcode": 0} for minion in tgt}
         self.asked.append((fun, tgt, how))
         found = self.answers[fun.replace(".", "_")]

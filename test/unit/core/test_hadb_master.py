@@ -203,6 +203,19 @@ def test_two_busy_minions_are_not_taken_for_silent_ones():
     assert topics(master.master.facts(["cluster"], quick=True)) == both({"cluster": {}})
 
 
+def test_a_slow_node_is_given_up_before_salt_sends_it_a_second_job():
+    master, seconds = FakeMaster(hadb_facts=both({"cluster": {}})), []
+    master.master.facts(["cluster"], quick=True)
+
+    def only_db2():
+        for second in range(1, 60):
+            seconds.append(second)
+            yield {"db2": {"ret": {}}} if second == 1 else None
+
+    remote.in_time(only_db2(), ["db1", "db2"], lambda: seconds[-1])
+    assert seconds[-1] < master.asked[0][2]["timeout"]
+
+
 def test_the_question_ends_before_the_client_that_asked_it(monkeypatch):
     ended = []
 

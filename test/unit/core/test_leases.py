@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -13,6 +15,7 @@ from fake_master import SILENT, FakeMaster, both, healthy
 
 import hadb_interrupts
 import hadb_turn
+from documents import ROOT
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.ops import leases, moves
@@ -83,6 +86,16 @@ def test_a_node_finds_the_jobs_of_other_runs_by_their_mark(file: Path) -> None:
     ]
     assert leases.turn(Host(jobs=lambda: jobs), claim())["job"] == LEFT
     assert leases.turn(Host(jobs=lambda: jobs[:1]), claim())["is_granted"]
+
+
+def test_a_renewal_loads_neither_the_pillars_code_nor_other_operations() -> None:
+    script = "import runpy, sys; runpy.run_path('_modules/hadb_lease.py'); print(*sys.modules)"
+    loaded = subprocess.check_output(
+        [sys.executable, "-c", script], cwd=ROOT, env={"PYTHONPATH": "_utils"}, text=True
+    ).split()
+    assert [name for name in loaded if name.startswith(("hadb_core.ops.", "hadb_core.pillar"))] == [
+        "hadb_core.ops.leases"
+    ]
 
 
 @pytest.mark.parametrize("given", ["x", {}, claim(number="1"), claim("x" * 600), claim(more=True)])
