@@ -54,6 +54,7 @@ def suite(tmp_path, monkeypatch):
     monkeypatch.setattr(product, "fingerprint", lambda: made.product)
     monkeypatch.setattr(run, "_REPORTS", tmp_path)
     monkeypatch.setattr(run.results, "BUILD", tmp_path)
+    monkeypatch.setattr(run.results, "KERNELS", tmp_path / "kernels.txt")
     monkeypatch.setattr(tries.read, "__defaults__", (made.file,))
     monkeypatch.setattr(tries, "add", partial(tries.add, file=made.file))
     return made
