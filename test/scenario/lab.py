@@ -36,6 +36,8 @@ PRODUCT = ("hadb", "_*")
 FRONT_END = CHECKOUT / "test/lab/lab"
 PILLAR = CHECKOUT / "test/lab/pillar.sls"
 DEFAULTS = CHECKOUT / "hadb/parameters/defaults.yaml"
+# In the environment: the nodes get the kernel of Debian's next release.
+FAST_KERNEL = "HADB_LAB_FAST_KERNEL"
 
 # The array's card in the clients' network (topology.toml): it is also the third machine there.
 ARRAY_CARD = "vec0"

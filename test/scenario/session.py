@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from scenario import product, sites
 from scenario.at_once import of_each
 from scenario.formula.salt_result import failed, orchestration
-from scenario.lab import FRONT_END, ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document, keep
+from scenario.lab import FAST_KERNEL, FRONT_END, ORCHESTRATION_SECONDS, UP_SECONDS, Lab, document, keep
 from scenario.stage import faults, wait_whole
 
 BLANK, CONVERGED = "blank", "converged"
@@ -25,7 +25,9 @@ def from_snapshot(lab: Lab, *words: str) -> Session:
     words
         As for :func:`up`.
     """
-    prefix = f"shards-{sites.as_played().name}-"
+    # A snapshot comes back with the kernel that it was made on.
+    kernel = "fast" if os.environ.get(FAST_KERNEL) == "1" else "own"
+    prefix = f"shards-{kernel}-{sites.as_played().name}-"
     suffix = f"-{_mark_of(lab)}"
     for old in lab.run.snapshots.glob(f"{prefix}*"):
         if not old.name.endswith(suffix):

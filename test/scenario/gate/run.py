@@ -16,12 +16,12 @@ import steps
 from scenario import containers, product, results
 from scenario.gate.shards import Shard
 from scenario.gate.tries import Try
-from scenario.lab import CHECKOUT, commit
+from scenario.lab import CHECKOUT, FAST_KERNEL, commit
 
 _REPORTS = CHECKOUT / "build/faults"
 # What a caller's shell has of these would make the shard another one.
 _CLEARED = (
-    *("SITE", "DISTRO", "SALT", containers.CHOSEN),
+    *("SITE", "DISTRO", "SALT", containers.CHOSEN, FAST_KERNEL),
     *("PYTEST_ADDOPTS", "HADB_RELEASE", "HADB_SCENARIO_KEEP", "PYTHONPATH"),
 )
 

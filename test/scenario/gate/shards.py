@@ -29,6 +29,7 @@ from scenario.faults import (
     needs,
 )
 from scenario.formula import released
+from scenario.lab import FAST_KERNEL
 from scenario.scenario import Scenario
 
 FROM_SNAPSHOT = "HADB_FROM_SNAPSHOT"
@@ -91,6 +92,8 @@ def _upgrade(commit: str) -> tuple[str, ...]:
 
 
 _CONTAINERS = {containers.CHOSEN: "1"}
+# For shards that need LVM, NFS or a reboot, but test nothing in which kernels differ.
+_ANY_KERNEL = {FAST_KERNEL: "1"}
 _NOTHING_LEFT = _in("faults", "orchestration_finds_nothing_to_do_after_all_faults")
 _ON_EVERYTHING = (
     *(one.name for one in faults_sbd.SCENARIOS),
@@ -128,7 +131,7 @@ _NEWEST = released.COMMITS[-1]
 
 SHARDS = (
     Shard("build", (*_in("discover"), *_in("build"), *_in("predictions"))),
-    Shard("secrets", _in("security")),
+    Shard("secrets", _in("security"), environment=_ANY_KERNEL),
     _built("downtimes", (*_played(needs.DOWNTIMES), *_NOTHING_LEFT)),
     _on_kernels("nodes", needs.NODES),
     _on_kernels("kernel", needs.KERNEL),
@@ -146,33 +149,33 @@ SHARDS = (
     _built("everything", _played(_ON_EVERYTHING), SITE="everything"),
     _built("sbd", _SBD_ADDED),
     _built("sbd-faults", _in("sbd"), (*_SBD_ADDED, *_SBD_DRILLED)),
-    _built("sbd-drilled", _SBD_DRILLED),
+    _built("sbd-drilled", _SBD_DRILLED, **_ANY_KERNEL),
     _built("devices", _in("devices"), **_CONTAINERS),
     _built("drill", _QUALIFIED),
-    _built("drill-sbd", _QUALIFIED_WITH_SBD),
-    _built("drill-sabotaged", _in("drill"), (*_QUALIFIED, *_QUALIFIED_WITH_SBD)),
-    _built("functions", _in("functions")),
+    _built("drill-sbd", _QUALIFIED_WITH_SBD, **_ANY_KERNEL),
+    _built("drill-sabotaged", _in("drill"), (*_QUALIFIED, *_QUALIFIED_WITH_SBD), **_ANY_KERNEL),
+    _built("functions", _in("functions"), **_ANY_KERNEL),
     _built("other-code", (*_in("other_code"), *_in("reactor")), **_CONTAINERS),
     _built("nova", (*_in("nova"), *_in("nova_api")), _ROLLING_UPGRADE, **_CONTAINERS),
     _built("cloud", _in("cloud"), **_CONTAINERS),
-    _built("operators", (*_ROLLING_UPGRADE, *_in("kolla"), *_in("two_masters"))),
-    _built("backup", _in("backup"), (*_BACKUP_VOLUME, *_FROM_OFF_SITE)),
+    _built("operators", (*_ROLLING_UPGRADE, *_in("kolla"), *_in("two_masters")), **_ANY_KERNEL),
+    _built("backup", _in("backup"), (*_BACKUP_VOLUME, *_FROM_OFF_SITE), **_ANY_KERNEL),
     _built("backup-volume", _BACKUP_VOLUME),
     _built("growth", _in("growth")),
-    Shard("from-nothing", (*_FROM_OFF_SITE, *_in("package"))),
-    Shard("stock-salt", _in("stock_salt")),
-    Shard("kitchen", _in("kitchen"), needs=("bundle check",)),
-    Shard("ports", _in("ports"), _FIREWALLD),
+    Shard("from-nothing", (*_FROM_OFF_SITE, *_in("package")), environment=_ANY_KERNEL),
+    Shard("stock-salt", _in("stock_salt"), environment=_ANY_KERNEL),
+    Shard("kitchen", _in("kitchen"), environment=_ANY_KERNEL, needs=("bundle check",)),
+    Shard("ports", _in("ports"), _FIREWALLD, _ANY_KERNEL),
     Shard("firewalld", _FIREWALLD),
-    Shard("clusters", _in("clusters")),
+    Shard("clusters", _in("clusters"), environment=_ANY_KERNEL),
     Shard("monitoring", _in("monitoring")),
     Shard("waiting", _in("waiting")),
     Shard("second-site", _in("second_site"), needs=_MYSQL_8),
-    Shard("adopt", _in("adopt")),
+    Shard("adopt", _in("adopt"), environment=_ANY_KERNEL),
     Shard(
         "upgrade",
         _in("upgrade", "a_cluster_with_sbd_and_backups_goes_up_and_back"),
-        environment={"SITE": "redfish"},
+        environment={"SITE": "redfish", **_ANY_KERNEL},
     ),
     Shard("upgrade-plain", _upgrade(_NEWEST), environment=_CONTAINERS),
     Shard("upgrade-access", _in("upgrade_access"), environment={"SITE": "redfish", **_CONTAINERS}),
