@@ -14,6 +14,7 @@ from hadb_core.database import (
     db_config,
     db_content,
     db_hosts,
+    db_open_files,
     db_paths,
     db_pending,
     db_settings,
@@ -65,6 +66,10 @@ def settings(living: Mapping[str, Any], config: str, tried: Mapping[str, str]) -
     then |= {
         name: value for name, value in tried.items() if db_trial.tells(name) and now.get(name, value) != value
     }
+    # A server that has enough files needs no restart for more, but it gets them with its next one.
+    files = db_open_files.LIMIT
+    if files in now and int(now[files]) < int(written.get(files, 0)):
+        then[files] = written[files]
     for name, value in sorted(then.items()):
         if name in _FIXED:
             yield refused(f"server {name}", now[name], f"the pillar makes it {value}; correct {_FIXED[name]}")

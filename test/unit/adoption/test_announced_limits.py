@@ -38,3 +38,15 @@ def test_the_performance_schema_is_announced_unless_it_runs_or_the_pillar_decide
     assert not is_announced("ON")
     assert not is_announced("OFF", "performance_schema = OFF\n")
     assert not is_announced("OFF", "skip_performance_schema\n")
+
+
+def test_a_higher_limit_of_open_files_is_announced_also_where_the_server_has_enough():
+    def told_of(now):
+        living = {"variables": {"open_files_limit": now}, "options": {}, "given": []}
+        return [
+            (one.old, one.new)
+            for one in of_server.settings(living, CONFIG + "open_files_limit = 32768\n", {})
+        ]
+
+    assert told_of("32183") == [("32183", "32768")]
+    assert told_of("32768") == told_of("40000") == []
