@@ -2,6 +2,10 @@
 
 from pathlib import Path
 
+import salt.loader.context
 
-def _file(host):
-    return Path(host.grains["hadb_pretend"], f"turn of {host.minion_id}")
+
+def _file(_host):
+    # The host of a renewal has no grains.
+    grains = salt.loader.context.LoaderContext().named_context("__grains__")
+    return Path(grains["hadb_pretend"], f"turn of {grains['id']}")
