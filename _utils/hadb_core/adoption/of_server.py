@@ -14,7 +14,6 @@ from hadb_core.database import (
     db_config,
     db_content,
     db_hosts,
-    db_open_files,
     db_paths,
     db_pending,
     db_settings,
@@ -59,17 +58,13 @@ def settings(living: Mapping[str, Any], config: str, tried: Mapping[str, str]) -
         hadb's option file, and the variables of a trial server that was started with it.
     """
     now, written = living["variables"], db_config.of_server(config)
-    by_file = db_pending.removed(config, now, living["given"]) | db_pending.pending(config, now)
+    by_file = db_pending.removed(config, now, living["given"]) | db_pending.differences(config, now)
     then = {
         name: one["file"] for name, one in by_file.items() if not db_trial.tells(name) or name not in tried
     }
     then |= {
         name: value for name, value in tried.items() if db_trial.tells(name) and now.get(name, value) != value
     }
-    # A server that has enough files needs no restart for more, but it gets them with its next one.
-    files = db_open_files.LIMIT
-    if files in now and int(now[files]) < int(written.get(files, 0)):
-        then[files] = written[files]
     for name, value in sorted(then.items()):
         if name in _FIXED:
             yield refused(f"server {name}", now[name], f"the pillar makes it {value}; correct {_FIXED[name]}")

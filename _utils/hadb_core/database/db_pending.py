@@ -44,6 +44,16 @@ class Settled(TypedDict, total=False):
 
 
 def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """Return the :func:`differences` that are worth a change to a running server."""
+    found = differences(text, in_force)
+    # hadb's own limit of open files is generous. Where a node grants less, no restart would bring the rest.
+    needed = db_open_files.needed(db_config.of_server(text), db_facts.flavour(in_force.get("version", "")))
+    if int(in_force.get(db_open_files.LIMIT, 0)) >= needed:
+        found.pop(db_open_files.LIMIT, None)
+    return found
+
+
+def differences(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]:
     """Return the settings of ``[mysqld]`` that a running server has otherwise.
 
     in_force
@@ -55,8 +65,6 @@ def pending(text: str, in_force: Mapping[str, str]) -> dict[str, dict[str, str]]
     # ocf:hadb:server gives it no memory for programs where it has turned it on for the drain alone.
     if in_force.get(_PROGRAMS) == "0" and _PROGRAMS not in written:
         in_force = {**in_force, "performance_schema": "only for switchovers"}
-    if _has_enough_files(written, in_force):
-        written = {name: value for name, value in written.items() if name != db_open_files.LIMIT}
     return {
         name: {"file": value, "in_force": _in_unit_of(value, in_force[name])}
         for name, value in written.items()
@@ -149,14 +157,8 @@ def refuses(said: str) -> bool:
     return bool(re.search(r"ERROR (?:1193|1230|1231|1232|1238|1788) ", said))
 
 
-def _has_enough_files(written: Mapping[str, str], in_force: Mapping[str, str]) -> bool:
-    """hadb's own limit is generous. Where a node grants less, no restart would bring the rest."""
-    needed = db_open_files.needed(written, db_facts.flavour(in_force.get("version", "")))
-    return int(in_force.get(db_open_files.LIMIT, 0)) >= needed
-
-
 def _met(name: str, wanted: str, found: str, in_force: Mapping[str, str]) -> bool:
-    if name == "open_files_limit":  # a server that needs more takes more
+    if name == db_open_files.LIMIT:  # a server that needs more takes more
         return int(found) >= int(wanted)
     if name == "log_bin":  # a name of files switches it on
         return (wanted == "off") == (found == "off") and not _is_renamed(wanted, in_force)
