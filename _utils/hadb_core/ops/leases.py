@@ -24,7 +24,7 @@ def turn(host: Host, claim: lease.Claim, give_back: bool = False) -> lease.Answe
     _refuse_malformed(claim)
     jobs = [] if claim["has_begun"] or give_back else _jobs_of_others(host, claim)
     try:
-        with os.fdopen(os.open(_file(host), os.O_RDWR | os.O_CREAT, 0o600), "r+b", buffering=0) as file:
+        with os.fdopen(os.open(_file(), os.O_RDWR | os.O_CREAT, 0o600), "r+b", buffering=0) as file:
             fcntl.flock(file, fcntl.LOCK_EX)
             held, now = json.loads(file.read() or "null"), time.monotonic()
             answer: lease.Answer = {}
@@ -35,11 +35,11 @@ def turn(host: Host, claim: lease.Claim, give_back: bool = False) -> lease.Answe
             os.pwrite(file.fileno(), json.dumps(held).ljust(_SIZE).encode(), 0)
     except (OSError, ValueError) as error:
         # Not raised: the answer is part of the node's facts, and the other node's lease is enough.
-        return {"error": f"{_file(host)}: {error}"}
+        return {"error": f"{_file()}: {error}"}
     return answer
 
 
-def _file(_host: Host) -> Path:
+def _file() -> Path:
     return Path("/run/hadb-turn.json")
 
 

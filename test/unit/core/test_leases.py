@@ -67,7 +67,7 @@ def test_only_its_holder_gives_a_lease_back_and_a_late_renewal_does_not_take_it_
 
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(leases, "_file", lambda _host: tmp_path / "lease")
+    monkeypatch.setattr(leases, "_file", lambda: tmp_path / "lease")
     return tmp_path / "lease"
 
 
