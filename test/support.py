@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import importlib.util
+import subprocess
+import sys
 from collections.abc import Callable
 from inspect import isfunction
 from pathlib import Path
@@ -16,6 +18,14 @@ ROOT = Path(__file__).resolve().parent.parent
 
 def _no_program(argv: list[str], **_how: Any) -> Any:
     raise AssertionError(f"this test has given no Host that could run {argv}")
+
+
+def imported_by(path: str) -> list[str]:
+    """Return the modules that a new Python has after it has run a loader file, sorted."""
+    script = "import runpy, sys; runpy.run_path(sys.argv[1]); print(*sorted(sys.modules))"
+    return subprocess.check_output(
+        [sys.executable, "-c", script, path], cwd=ROOT, env={"PYTHONPATH": "_utils"}, text=True
+    ).split()
 
 
 def load(

@@ -6,7 +6,6 @@ import hashlib
 import json
 import os
 import py_compile
-import subprocess
 import sys
 import time
 import types
@@ -16,7 +15,7 @@ from facts import READY, cluster
 from fake_master import GOOD, OTHER, both, healthy, synced
 
 from hadb_core import VERSION
-from support import ROOT, load
+from support import imported_by, load
 
 CURRENT = {"cluster": cluster(), "takeover": READY}
 # Nothing but the release may be read of it.
@@ -146,14 +145,8 @@ def test_a_master_that_is_behind_its_file_server_syncs_nobody_and_names_itself(n
 
 def test_the_version_is_told_without_any_part_of_the_core():
     """Those parts may be another release's, which a minion has kept in memory."""
-    script = (
-        "import runpy, sys; runpy.run_path('_modules/hadb_version.py'); "
-        "print(*sorted(name for name in sys.modules if name.startswith('hadb')))"
-    )
-    loaded = subprocess.check_output(
-        [sys.executable, "-c", script], cwd=ROOT, env={"PYTHONPATH": "_utils"}, text=True
-    )
-    assert loaded.split() == ["hadb_core", "hadb_handshake"]
+    loaded = imported_by("_modules/hadb_version.py")
+    assert [name for name in loaded if name.startswith("hadb")] == ["hadb_core", "hadb_handshake"]
 
 
 def test_the_version_says_what_runs_and_that_nothing_is_stale(module):

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -15,12 +13,12 @@ from fake_master import SILENT, FakeMaster, both, healthy
 
 import hadb_interrupts
 import hadb_turn
-from documents import ROOT
 from hadb_core.errors import Refused
 from hadb_core.host import Host
 from hadb_core.ops import leases, moves
 from hadb_core.orch import lease, progress
 from hadb_pair import Pair
+from support import imported_by
 
 SETTLED = {"settled": True, "lacking": []}
 LEFT: lease.LeftJob = {"function": "dbbackup.restore", "jid": "42", "who": "hadb.restore on the master one"}
@@ -89,10 +87,7 @@ def test_a_node_finds_the_jobs_of_other_runs_by_their_mark(file: Path) -> None:
 
 
 def test_a_renewal_loads_neither_the_pillars_code_nor_other_operations() -> None:
-    script = "import runpy, sys; runpy.run_path('_modules/hadb_lease.py'); print(*sys.modules)"
-    loaded = subprocess.check_output(
-        [sys.executable, "-c", script], cwd=ROOT, env={"PYTHONPATH": "_utils"}, text=True
-    ).split()
+    loaded = imported_by("_modules/hadb_lease.py")
     assert [name for name in loaded if name.startswith(("hadb_core.ops.", "hadb_core.pillar"))] == [
         "hadb_core.ops.leases"
     ]
