@@ -95,6 +95,11 @@ def with_sbd(extended: Callable[..., Lab]) -> Lab:
     return extended(faults_sbd.STATE, deploy)
 
 
+def pytest_exception_interact(node: pytest.Item | pytest.Collector, report: pytest.TestReport) -> None:
+    """Say at once why a test has failed: the rest of its shard may take half an hour."""
+    speaker(node.config)(f"{node.name} has failed:\n{report.longreprtext}")
+
+
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Print the table of scenarios."""
     table = results.BUILD / "table.txt"
