@@ -53,7 +53,7 @@ class Replica(PlainServer):
     """That of docs/howto/replica.md."""
 
     PAGE = "replica.md"
-    PASSWORD = "a replica's \\n $own"
+    PASSWORD = "a-replica's\\n$own"
 
     def seed(self, backup: str, host: str, port: int, ca: str) -> None:
         (self.work / "etc/ca.pem").write_text(ca)
