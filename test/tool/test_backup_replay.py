@@ -259,6 +259,36 @@ def test_statements_that_half_fail_are_replayed_as_they_went(site):
     assert not [path.name for path in site.datadir.iterdir() if "relay" in path.name]
 
 
+@mariadb
+@pytest.mark.parametrize(
+    "drop",
+    [
+        "DROP TABLE family.single, family.parent",
+        "/* anew */ create or replace database family",
+        "CREATE OR REPLACE TABLE family.parent (id INT PRIMARY KEY) SELECT 7 AS id",
+    ],
+)
+def test_a_parent_that_was_dropped_after_a_failover_is_dropped_in_the_replay(site, drop):
+    site.backup()
+    site.query(
+        "CREATE DATABASE family",
+        "USE family",
+        "CREATE TABLE single (id INT)",
+        "CREATE TABLE parent (id INT PRIMARY KEY)",
+        # A database's tables are dropped in the order of its directory, which must not be children first.
+        *(
+            f"CREATE TABLE child_{at} (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES {parent} (id))"
+            for at, parent in enumerate(["parent", *(f"child_{at}" for at in range(9))])
+        ),
+    )
+    site.restart()
+    site.query(drop)
+    site.insert(3)
+    tables = site.query("SHOW TABLES FROM family")
+    site.restore("now")
+    assert (site.query("SHOW TABLES FROM family"), site.rows()) == (tables, [1, 2, 3])
+
+
 @any_server
 def test_rows_do_not_depend_on_what_no_backup_has(site):
     site.query(

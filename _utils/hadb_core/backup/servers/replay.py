@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from hadb_core import untrusted
-from hadb_core.backup.servers import events, gtids, trial
+from hadb_core.backup.servers import dropped_parents, events, gtids, trial
 from hadb_core.backup.store import binlog, commits, progress, room
 from hadb_core.backup.store.binlog import Commit, Segment
 from hadb_core.backup.store.timelines import Backup
@@ -182,20 +182,21 @@ class Replay:
         most = _SHARED
         while waiting:
             parts = self._write(waiting, most)
-            begun, edit = self._play_as("STRICT", parts, meter)
+            begun, misfit = self._play_as("STRICT", parts, meter)
             # What has stopped the thread may do so in each binlog, and each stop would write the later ones anew.
             most = most if begun == len(parts) else 0
             last = [waiting.popleft() for _ in range(begun)][-1]
-            # No binlog has the access that a restore has given its data, so a later edit of those rows may not fit.
-            if edit:
-                self._play_as("IDEMPOTENT", self._write([Segment(last.path, edit.start, edit.end)]), meter)
-                if edit.end < last.end:
-                    waiting.appendleft(last._replace(start=edit.end))
+            if misfit:
+                (alone,) = self._write([Segment(last.path, misfit.start, misfit.end)])
+                dropped_parents.allow(Segment(self._relay_log, alone.start, alone.end))
+                self._play_as("IDEMPOTENT", [alone], meter)
+                if misfit.end < last.end:
+                    waiting.appendleft(last._replace(start=misfit.end))
 
     def _play_as(self, mode: str, parts: Sequence[_Part], meter: progress.Meter) -> tuple[int, Commit | None]:
         """Play the relay log, but no part behind one in which the thread has stopped.
 
-        Return how many it has begun, and the commit at which a strict replay has stopped for a row of the grant tables.
+        Return how many it has begun, and the commit that has stopped a strict replay but may be replayed leniently.
         """
         sql, name, at = self._sql, db_sql.text(self._relay_log.name), parts[0].start
         self._execute(f"{sql.change} RELAY_LOG_FILE = {name}, RELAY_LOG_POS = {at} {sql.channel}")
@@ -209,22 +210,29 @@ class Replay:
             # No backup has the rows of such a table, and the next start of the server empties it anyway.
             os.truncate(self._relay_log, part.end)
             status = self._run("IDEMPOTENT", reached, part.end, meter)
-        failed = self._failed(mode, part, self._reached(status, part), self._error(status))
+        failed = self._failed(mode, part, status)
         self._applied.append(part.segment._replace(end=failed.start) if failed else part.segment)
         return begun, failed
 
     def _reached(self, status: dict[str, str], last: _Part) -> int:
         return int(status["Relay_Log_Pos"]) if status["Relay_Log_File"] == self._relay_log.name else last.end
 
-    def _failed(self, mode: str, part: _Part, reached: int, error: str) -> Commit | None:
+    def _failed(self, mode: str, part: _Part, status: dict[str, str]) -> Commit | None:
         """Return the commit that has failed in a part, if that may be passed. Raises for any other."""
         segment = self._located(part.segment)
+        reached, error = self._reached(status, part), self._error(status)
         # MySQL's position may lag behind the commit that has failed, and passes no event that follows the last one.
         named = re.search(r"end_log_pos (\d+)", error)
         rest = binlog.commits(segment.path, part.in_binlog(reached)) if reached < part.end else iter(())
         failed = next((one for one in rest if one.end >= int(named[1] if named else 0)), None)
         if failed and failed.end <= segment.end:
-            if mode == "STRICT" and _IN_A_GRANT_TABLE.search(error):
+            if mode == "STRICT" and (
+                # No binlog has the access that a restore has given its data, so a later edit of those rows may not fit.
+                _IN_A_GRANT_TABLE.search(error)
+                or dropped_parents.has_stopped(
+                    status["Last_SQL_Errno"], Segment(segment.path, failed.start, failed.end)
+                )
+            ):
                 return failed
             raise self._failure(segment, failed, error or "the SQL thread has stopped")
         if error:
