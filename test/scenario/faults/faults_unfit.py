@@ -18,7 +18,7 @@ from scenario import budgets
 from scenario.faults.faults import POLL, RESOURCES, SEEN_SECONDS
 from scenario.lab import document
 from scenario.scenario import COLD_START, Scenario
-from scenario.stage import Stage
+from scenario.stage import Stage, home_of
 from scenario.wait import until
 
 # Seconds until everybody knows of it: a fencing device is asked once a minute, and again before it counts as failed.
@@ -70,6 +70,8 @@ class Way:
         Waits until the takeover can be judged; nothing: it succeeds.
     stuck
         Pacemaker cannot stop there what it has tried to start, so the other node fences this one when it is back.
+    lingers
+        The server that has started there keeps it until its next start.
     not_with
         As in a scenario.
     """
@@ -81,6 +83,7 @@ class Way:
     cuts: tuple[str, ...] = ()
     ends: Callable[[Stage], None] | None = _fenced
     stuck: bool = False
+    lingers: bool = False
     not_with: tuple[str, ...] = ()
 
 
@@ -96,11 +99,11 @@ def _unfenceable(name: str, told: str, file: str, edit: str) -> Way:
 
 
 def _zoned() -> Way:
-    """Return the way in which a node has another time zone; the server that it then starts keeps that until its next start."""
+    """Return the way in which a node has another time zone."""
     way = edited(
         "another time zone", "time zone", "/etc/localtime", "ln -sf /usr/share/zoneinfo/Asia/Tokyo {0}"
     )
-    return replace(way, mend=f"{way.mend}; crm_resource --restart --resource db-server")
+    return replace(way, lingers=True)
 
 
 def _fail_count(resource: str, count: str) -> Way:
@@ -196,6 +199,9 @@ def become_unfit(stage: Stage, way: Way) -> None:
                 POLL,
             )
     lab.verb("power", stage.active, "on")
+    if way.lingers:
+        # In a whole cluster: while a node joins, crm_resource stops the server and does not start it again.
+        lab.ask(home_of(lab), "crm_resource --restart --resource db-server", timeout=SEEN_SECONDS)
     stage.writer.wait_writing(time.monotonic(), COLD_START)
 
 
