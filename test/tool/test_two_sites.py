@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import shutil
 
@@ -19,26 +20,49 @@ from two_sites import OF_PILLAR, PATIENCE, Side, identity, passing, writing
 def pair(request, sites, tmp_path):
     pem = identity(tmp_path)
     north, south = (Side(sites(request.param), number, pem) for number in (7, 9))
-    try:
-        north.link_to(south.site.port)
-        south.link_to(north.site.port)
-        north.call(
-            "site_role.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, print)"
-        )
-        south.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False))")
-        south.seed_from(north)
-        north.keep()
-        south.keep()
-        south.wait_for()
+    begin(north, south)
+    south.seed_from(north)
+    with following(north, south):
         yield north, south
+
+
+def begin(source, standby):
+    source.link_to(standby.site.port)
+    standby.link_to(source.site.port)
+    source.call("site_role.write('/dbmnt/mysql', Role(Term(1, 7), True, True)) or keeper.keep(both, print)")
+    standby.call("site_role.write('/dbmnt/mysql', Role(Term(0, 0), False))")
+
+
+@contextlib.contextmanager
+def following(source, standby):
+    try:
+        source.keep()
+        standby.keep()
+        standby.wait_for()
+        yield
     finally:
-        north.stop_keeping()
-        south.stop_keeping()
+        source.stop_keeping()
+        standby.stop_keeping()
 
 
 def wait_equal(one, other):
     until(lambda: one.site.rows() == other.site.rows(), PATIENCE, "their rows differ", 0.2)
     return set(one.site.rows())
+
+
+@pytest.mark.parametrize(
+    "last",
+    [("SET server_id = 1", "INSERT INTO shop.sold (id) VALUES (1)"), ("RESET MASTER",)],
+    ids=("of id 1", "none"),
+)
+def test_a_source_without_a_commit_under_its_new_server_id_seeds_a_standby(sites, tmp_path, last):
+    pem = identity(tmp_path)
+    north, south = (Side(sites(), number, pem) for number in (7, 9))
+    begin(north, south)
+    north.site.query(*last)
+    south.seed_from(north)
+    with following(north, south):
+        assert north.takes(2) and 2 in wait_equal(north, south)
 
 
 def test_planned_promotions_under_a_writer_lose_nothing_and_never_leave_two_writers(pair):

@@ -50,7 +50,7 @@ class Restore:
         self._draft = Path(db_datadir.partial_of(str(able.volume.datadir)))
         self._config = config
         self._domains: set[str] = set()
-        self._kept_gtids: list[str] = []
+        self._kept_gtids: list[str] | None = None
         self.warnings: list[str] = []
 
     def refuse_full(self, route: Route) -> None:

@@ -102,19 +102,21 @@ class Copying:
             bad_files=bad_files, end=hot_copy.position(run_all, "mariadb", draft)
         )
         hot_copy.prepare(self._target)
-        if not lacking:
-            return copy
-        ignored = [f"--replicate-ignore-table={one.database}.{one.name}" for one in lacking]
-        with self._scratch() as taken:
-            with trial.serving(run_all, draft, self._config, more=ignored):
-                copy, locked = self._complete(copy, source, lacking, taken)
-            _refuse_changed(lacking ^ locked)
-            table_files.put(run_all, taken.path, draft)
+        if lacking:
+            ignored = [f"--replicate-ignore-table={one.database}.{one.name}" for one in lacking]
+            with self._scratch() as taken:
+                with trial.serving(run_all, draft, self._config, more=ignored):
+                    copy, locked = self._complete(copy, source, lacking, taken)
+                _refuse_changed(lacking ^ locked)
+                table_files.put(run_all, taken.path, draft)
+        # Also where the copy has not moved: the tool names no GTID if the last commit had an earlier server id.
         if copy.end:
             name, offset = copy.end["file"], copy.end["position"]
             asked = f"SELECT JSON_OBJECT('at', BINLOG_GTID_POS({db_sql.text(name)}, {offset}));\n"
             gtids = db_client.query(run_all, asked, socket)[0]["at"]
-            hot_copy.move_position(draft, [name, str(offset), gtids or ""])
+            # NULL: that binlog was purged meanwhile. What the tool wrote then stays, unless the copy has moved.
+            if gtids is not None or lacking:
+                hot_copy.move_position(draft, [name, str(offset), gtids or ""])
         return copy
 
     def _complete(

@@ -69,7 +69,7 @@ def renew_mysql(run_all: RunAll, copy: Path) -> None:
 
 
 def renew_mariadb(
-    new: instance.Volume, datadir: Path, config: str, known: Collection[str], kept: Collection[str] = ()
+    new: instance.Volume, datadir: Path, config: str, known: Collection[str], kept: Collection[str] | None
 ) -> list[str]:
     """Have MariaDB go on from a sequence number that only the clock decides, and return warnings.
 
@@ -78,7 +78,7 @@ def renew_mariadb(
     known
         The domains, beside the server's own.
     kept
-        For a standby: the GTIDs to go on from instead.
+        For a standby: the GTIDs to go on from instead, none if its source had none.
 
     A replica may be ahead of the archive, so no number that hadb can read is known to be unused.
     """
@@ -99,7 +99,8 @@ def renew_mariadb(
     state, owner = base.with_suffix(".state"), new.datadir.stat()
     every = {*known, *_DOMAIN.findall(untrusted.text(state)), settings.get("gtid_domain_id", "0")}
     last = f"{settings.get('server_id', 1)}-{int(time.time()) * _PER_SECOND}"
-    lines = "".join(f"{one}\n" for one in kept or (f"{domain}-{last}" for domain in sorted(every)))
+    begun = [f"{domain}-{last}" for domain in sorted(every)] if kept is None else kept
+    lines = "".join(f"{one}\n" for one in begun)
     files.replace(state, lines, mode=0o660, owner=(owner.st_uid, owner.st_gid))
     if not logs:
         return []

@@ -186,7 +186,7 @@ def binlog_info(copy: Path) -> str:
 
 
 def move_position(copy: Path, words: Collection[str]) -> None:
-    """Have :func:`binlog_info` say that a copy of MariaDB has been brought further."""
+    """Have :func:`binlog_info` give these words for a copy of MariaDB."""
     for name in _POSITION:
         if (copy / name).exists():
             files.replace(copy / name, "\t".join(words) + "\n")
