@@ -16,6 +16,7 @@ from scenario.formula.pillars import saying
 from scenario.lab import VERB_SECONDS, Lab
 from scenario.session import Session
 from scenario.stage import wait_whole
+from scenario.wait import until
 
 pytestmark = pytest.mark.faults
 
@@ -25,6 +26,7 @@ _OF_MASTER = ("user", "auto_accept", "worker_threads", "log_granular_levels", "p
 _OF_MINION = ("master", "id", "enable_gpu_grains", "enable_fqdns_grains")
 _LOG = "/var/log/highstates"
 _SCHEDULE = {"highstate": {"function": "state.apply", "seconds": 75, "splay": 15}}
+_ANSWER_SECONDS, _BEGIN_SECONDS = 10, 240
 _STATES = {
     "top.sls": {"base": {"db*": ["hadb", "counted"]}},
     "counted.sls": {f"echo >>{_LOG}; sync {_LOG}": {"cmd.run": [{"order": "last"}]}},
@@ -62,7 +64,12 @@ def _beside_highstates(lab: Lab, what: str, say: Any) -> Iterator[None]:
     def count() -> int:
         return sum(int(lab.ask(node, f"wc -l <{_LOG}").stdout) for node in lab.nodes)
 
+    def is_one_running() -> bool:
+        return "state.apply" in lab.publish("state.running", on=lab.nodes, seconds=_ANSWER_SECONDS).stdout
+
     before = count()
+    # Salt refuses one that falls due during hadb's own states, and in a short command that may be each.
+    until(is_one_running, _BEGIN_SECONDS, "no highstate begins", 2)
     yield
     say(f"{what}: done beside {count() - before} highstates")
     assert count() > before
