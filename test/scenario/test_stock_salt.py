@@ -67,9 +67,9 @@ def _beside_highstates(lab: Lab, what: str, say: Any) -> Iterator[None]:
     def is_one_running() -> bool:
         return "state.apply" in lab.publish("state.running", on=lab.nodes, seconds=_ANSWER_SECONDS).stdout
 
-    before = count()
     # Salt refuses one that falls due during hadb's own states, and in a short command that may be each.
     until(is_one_running, _BEGIN_SECONDS, "no highstate begins", 2)
+    before = count()
     yield
     say(f"{what}: done beside {count() - before} highstates")
     assert count() > before
