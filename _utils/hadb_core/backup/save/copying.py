@@ -109,15 +109,21 @@ class Copying:
                     copy, locked = self._complete(copy, source, lacking, taken)
                 _refuse_changed(lacking ^ locked)
                 table_files.put(run_all, taken.path, draft)
-        # Also where the copy has not moved: the tool names no GTID if the last commit had an earlier server id.
         if copy.end:
-            name, offset = copy.end["file"], copy.end["position"]
-            asked = f"SELECT JSON_OBJECT('at', BINLOG_GTID_POS({db_sql.text(name)}, {offset}));\n"
-            gtids = db_client.query(run_all, asked, socket)[0]["at"]
-            # NULL: that binlog was purged meanwhile. What the tool wrote then stays, unless the copy has moved.
-            if gtids is not None or lacking:
-                hot_copy.move_position(draft, [name, str(offset), gtids or ""])
+            self._record_position(copy.end)
         return copy
+
+    def _record_position(self, end: Mapping[str, Any]) -> None:
+        """Write into a copy of MariaDB its place in the binlog, and the GTIDs that the server has for that place.
+
+        The tool names no GTID if the last commit had an earlier server id, so the server is asked for every copy.
+        """
+        name, offset, draft = end["file"], end["position"], self._target.path
+        asked = f"SELECT JSON_OBJECT('at', BINLOG_GTID_POS({db_sql.text(name)}, {offset}));\n"
+        gtids = db_client.query(self._run_all, asked, self._site.socket)[0]["at"]
+        # NULL: that binlog was purged meanwhile. What the tool wrote then stays, if it is of this place.
+        if gtids is not None or end != hot_copy.position(self._run_all, "mariadb", draft):
+            hot_copy.move_position(draft, [name, str(offset), gtids or ""])
 
     def _complete(
         self, copy: Copy, source: table_files.Source, lacking: set[Table], taken: room.Disk

@@ -78,7 +78,7 @@ def renew_mariadb(
     known
         The domains, beside the server's own.
     kept
-        For a standby: the GTIDs to go on from instead, none if its source had none.
+        For a standby, the GTIDs to go on from instead; empty if its source had none. ``None`` for any other restore.
 
     A replica may be ahead of the archive, so no number that hadb can read is known to be unused.
     """
