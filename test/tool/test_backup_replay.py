@@ -264,6 +264,9 @@ def test_statements_that_half_fail_are_replayed_as_they_went(site):
     "drop",
     [
         "DROP TABLE family.single, family.parent",
+        "-- anew\nCREATE OR REPLACE TABLE family.parent (id INT PRIMARY KEY)",
+        "SET STATEMENT lock_wait_timeout = 5 FOR DROP DATABASE family; CREATE DATABASE family",
+        "DROP TABLE family.parent; CREATE TABLE family.parent (id BIGINT PRIMARY KEY)",
         "/* anew */ create or replace database family",
         "CREATE OR REPLACE TABLE family.parent (id INT PRIMARY KEY) SELECT 7 AS id",
     ],
@@ -282,7 +285,7 @@ def test_a_parent_that_was_dropped_after_a_failover_is_dropped_in_the_replay(sit
         ),
     )
     site.restart()
-    site.query(drop)
+    site.query(*drop.split("; "))
     site.insert(3)
     tables = site.query("SHOW TABLES FROM family")
     site.restore("now")

@@ -1,31 +1,30 @@
-"""The replay of a statement that has dropped a table although a foreign key refers to it.
+"""The replay of a change of schema that has left a foreign key without a parent that fits.
 
-MariaDB refuses that only for keys that it has loaded since its start. So it passes after a failover, and then fails in
-a replay that has used the tables.
+MariaDB refuses that only for keys that it has loaded since its start. So the drop of a parent, or a new one with other
+columns, passes after a failover, and then fails in a replay that has used the tables.
 """
 
 from __future__ import annotations
 
-import re
-
 from hadb_core.backup.store import binlog
-from hadb_core.backup.store.binlog import Event, Segment
+from hadb_core.backup.store.binlog import Segment
 
-_IS_A_PARENT = "1451"
-_DROPS = re.compile(r"(?is)\s*(/\*.*?\*/\s*)*(DROP|CREATE\s+OR\s+REPLACE)\s")
+_IS_A_PARENT, _DOES_NOT_FIT = "1451", "(errno: 150 "
 # The session's switches are the first variable of a query event. This byte and bit are `foreign_key_checks = 0`.
 _SWITCHES, _UNCHECKED = 17, 0x04
 
 
-def has_stopped(errno: str, commit: Segment) -> bool:
-    """Return whether that is why a commit has failed with an error of this number."""
-    return errno == _IS_A_PARENT and any(map(_drops, binlog.events(commit)))
+def has_stopped(errno: str, error: str, commit: Segment) -> bool:
+    """Return whether that is why a commit has failed with an error of this number and text."""
+    return (errno == _IS_A_PARENT or _DOES_NOT_FIT in error) and _changes_schema(commit)
 
 
 def allow(commit: Segment) -> None:
-    """Turn the check of foreign keys off for the drops of a commit, which is in a relay log."""
+    """Turn the check of foreign keys off for a commit in a relay log, if it is a change of schema."""
+    if not _changes_schema(commit):
+        return
     head = binlog.head(commit.path)
-    for event in [*filter(_drops, binlog.events(commit, whole=True))]:
+    for event in [one for one in binlog.events(commit, whole=True) if one.query]:
         body = bytearray(event.body)
         body[_SWITCHES] |= _UNCHECKED
         unchecked = binlog.packed(head, event.time, event.kind, event.server, bytes(body))
@@ -34,5 +33,5 @@ def allow(commit: Segment) -> None:
             relay_log.write(unchecked)
 
 
-def _drops(event: Event) -> bool:
-    return bool(event.query and _DROPS.match(event.query[1]))
+def _changes_schema(commit: Segment) -> bool:
+    return any(event.opens_change_of_schema for event in binlog.events(commit))

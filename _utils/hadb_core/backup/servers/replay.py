@@ -230,7 +230,7 @@ class Replay:
                 # No binlog has the access that a restore has given its data, so a later edit of those rows may not fit.
                 _IN_A_GRANT_TABLE.search(error)
                 or dropped_parents.has_stopped(
-                    status["Last_SQL_Errno"], Segment(segment.path, failed.start, failed.end)
+                    status["Last_SQL_Errno"], error, Segment(segment.path, failed.start, failed.end)
                 )
             ):
                 return failed

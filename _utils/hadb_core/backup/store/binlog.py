@@ -131,6 +131,11 @@ class Event(NamedTuple):
         return self.kind == _GTID or self.kind in _MYSQL_GTIDS
 
     @property
+    def opens_change_of_schema(self) -> bool:
+        """Whether it is the GTID of a commit that MariaDB has flagged as DDL."""
+        return self.kind == _GTID and bool(self.body[12] & 0x20)
+
+    @property
     def query(self) -> tuple[str, str] | None:
         """The database of a statement's session and its text; ``None`` for any other event."""
         if self.kind not in (_QUERY, _COMPRESSED_QUERY, _LOAD_DATA):
