@@ -380,6 +380,21 @@ def test_the_tables_that_an_old_backup_of_mysql_has_without_rows_are_known(site)
     site.restore(name=old.name, allow_damaged=True)
 
 
+@mariadb
+def test_a_copy_that_is_whole_outlasts_its_server(site):
+    stop = "kill $(cat /run/mysqld/mysqld.pid); while [ -S /run/mysqld/mysqld.sock ]; do sleep 0.1; done"
+    site.wrap(
+        "mariadb-backup",
+        f'case $* in *--prepare*) {stop}; touch /run/stopped ;; esac; exec /run/real/mariadb-backup "$@"',
+    )
+    name = site.backup()
+    assert (site.work / "run/stopped").exists()
+    site.restart()
+    site.query("DELETE FROM shop.sold")
+    site.restore(name=name)
+    assert site.rows() == [1, 2]
+
+
 @any_server
 def test_a_backup_whose_server_stops_says_so_in_one_sentence(site):
     if site.flavour == "mariadb":

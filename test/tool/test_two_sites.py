@@ -15,6 +15,14 @@ from scenario.wait import until
 from test_backup_offsite import connect
 from two_sites import OF_PILLAR, PATIENCE, Side, identity, passing, writing
 
+PURGING_AFTER_THE_COPY = """/run/real/mariadb-backup "$@" || exit
+case $* in *--stream*) ;; *) exit ;; esac
+mariadb -e 'FLUSH BINARY LOGS'
+while [ "$(mariadb -Ne 'SHOW BINARY LOGS' | wc -l)" -gt 1 ]; do
+    mariadb -e "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY"
+    sleep 0.2
+done"""
+
 
 @pytest.fixture(params=["trixie", *in_faults("bookworm", "mysql-8.4")])
 def pair(request, sites, tmp_path):
@@ -60,6 +68,29 @@ def test_a_source_without_a_commit_under_its_new_server_id_seeds_a_standby(sites
     north, south = (Side(sites(), number, pem) for number in (7, 9))
     begin(north, south)
     north.site.query(*last)
+    south.seed_from(north)
+    with following(north, south):
+        assert north.takes(2) and 2 in wait_equal(north, south)
+
+
+@pytest.mark.parametrize("why", ["purged", *in_faults("large event")])
+def test_a_backup_whose_gtids_are_unknown_seeds_no_standby(sites, tmp_path, why):
+    pem = identity(tmp_path)
+    north, south = (Side(sites("trixie" if why == "purged" else "bookworm"), one, pem) for one in (7, 9))
+    begin(north, south)
+    if why == "purged":
+        north.site.query("SET server_id = 1", "INSERT INTO shop.sold (id) VALUES (1)")
+        north.site.wrap("mariadb-backup", PURGING_AFTER_THE_COPY)
+    else:
+        north.site.query(
+            "SET server_id = 1",
+            "CREATE TABLE shop.large (id INT PRIMARY KEY, text LONGTEXT) SELECT 1 id, REPEAT('x', 9e6) text",
+            "UPDATE shop.large SET text = REPEAT('y', 9e6)",
+        )
+    with pytest.raises(Failed, match="could not tell the GTIDs.*FLUSH BINARY LOGS.*hadb.backup"):
+        south.seed_from(north)
+    north.site.shadowed.clear()
+    north.site.query("FLUSH BINARY LOGS")
     south.seed_from(north)
     with following(north, south):
         assert north.takes(2) and 2 in wait_equal(north, south)

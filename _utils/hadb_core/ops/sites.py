@@ -132,6 +132,7 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
         for backup in seeding.candidates(share.catalog(directory), source.server_id):
             route = Route.of_backup(backup)
             staging.refuse_unfit(backup, server_ops.versions(host)["server"])
+            seeding.refuse_without_gtids(Path(directory, backup.name))
             try:
                 if test:
                     manifest.verify(Path(directory, backup.name))

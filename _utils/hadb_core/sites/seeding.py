@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from hadb_core.backup.remote import fetching, restic
+from hadb_core.backup.servers import hot_copy
 from hadb_core.backup.store import instance, progress, share
 from hadb_core.backup.store.timelines import Backup
 from hadb_core.database import db_binlog, db_sites
@@ -30,6 +31,15 @@ def candidates(catalog: share.Catalog, source_id: int) -> list[Backup]:
             "and name the place in hadb:other_site:backups; or give both sites one hadb:backup:offsite",
         )
     return sorted(found, key=lambda one: one.copied, reverse=True)
+
+
+def refuse_without_gtids(backup: Path) -> None:
+    """Raise Refused for a backup that does not say from where a standby has to follow."""
+    if hot_copy.UNKNOWN_GTIDS in hot_copy.binlog_info(backup).split()[2:]:
+        raise Refused(
+            f"the source could not tell the GTIDs of backup {backup.name}",
+            "at the source, run `FLUSH BINARY LOGS` and then `salt-run hadb.backup`",
+        )
 
 
 def fetch(cluster: str, directory: Path, tell: progress.Tell) -> list[str]:

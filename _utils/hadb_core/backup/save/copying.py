@@ -101,6 +101,8 @@ class Copying:
         copy = self._seen(tables)._replace(
             bad_files=bad_files, end=hot_copy.position(run_all, "mariadb", draft)
         )
+        # Before the preparation, which takes long and can do without the server.
+        self._record_position(copy.end)
         hot_copy.prepare(self._target)
         if lacking:
             ignored = [f"--replicate-ignore-table={one.database}.{one.name}" for one in lacking]
@@ -109,7 +111,6 @@ class Copying:
                     copy, locked = self._complete(copy, source, lacking, taken)
                 _refuse_changed(lacking ^ locked)
                 table_files.put(run_all, taken.path, draft)
-        if copy.end:
             self._record_position(copy.end)
         return copy
 
@@ -118,12 +119,17 @@ class Copying:
 
         The tool names no GTID if the last commit had an earlier server id, so the server is asked for every copy.
         """
+        if not end:
+            return
         name, offset, draft = end["file"], end["position"], self._target.path
         asked = f"SELECT JSON_OBJECT('at', BINLOG_GTID_POS({db_sql.text(name)}, {offset}));\n"
         gtids = db_client.query(self._run_all, asked, self._site.socket)[0]["at"]
-        # NULL: that binlog was purged meanwhile. What the tool wrote then stays, if it is of this place.
-        if gtids is not None or end != hot_copy.position(self._run_all, "mariadb", draft):
-            hot_copy.move_position(draft, [name, str(offset), gtids or ""])
+        # NULL: that binlog was purged meanwhile, or MariaDB 10.11 has met an event above `max_allowed_packet` in it.
+        if gtids is None:
+            written = hot_copy.binlog_info(draft).split()
+            is_of_use = written[:2] == [name, str(offset)] and written[2:]
+            gtids = written[2] if is_of_use else hot_copy.UNKNOWN_GTIDS
+        hot_copy.move_position(draft, [name, str(offset), gtids])
 
     def _complete(
         self, copy: Copy, source: table_files.Source, lacking: set[Table], taken: room.Disk
