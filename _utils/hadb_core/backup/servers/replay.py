@@ -252,6 +252,10 @@ class Replay:
                 elif segment.start or at + segment.end > most or not binlog.is_alike(first, head):
                     break
                 self._copy.require(segment.end - segment.start)
+                if parts:
+                    # A binlog numbers its commits anew. MySQL 8.0 expects that only after such an event, and a
+                    # binlog that a crash or a stop has ended has none.
+                    relay_log.write(binlog.rotate_event(head, segment.path.name))
                 relay_log.write(head[_FIRST_EVENT if parts else 0 :])
                 relay_log.writelines(self._chunks(head, segment))
                 parts.append(_Part(segment, at, relay_log.tell()))

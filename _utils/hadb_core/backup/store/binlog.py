@@ -212,6 +212,12 @@ def stop_event(first: bytes, at: int, time: int) -> bytes:
     return packed(first, time, _STOP, _HEADER.unpack_from(first, len(_MAGIC))[2], b"", at)
 
 
+def rotate_event(first: bytes, name: str) -> bytes:
+    """Return the event that announces the binlog of this name in a relay log; ``first`` is its :func:`head`."""
+    time, _, server, *_ = _HEADER.unpack_from(first, len(_MAGIC))
+    return packed(first, time, _ROTATE, server, struct.pack("<Q", len(_MAGIC)) + name.encode())
+
+
 def glance(path: Path) -> Scan:
     """Return what :func:`scan` does; of a closed file only both ends are read."""
     with untrusted.opened(path) as file:
