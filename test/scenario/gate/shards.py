@@ -87,6 +87,15 @@ def _in_containers(name: str, *tables: Iterable[Scenario]) -> Shard:
     return _built(name, (*_played(names), *_NOTHING_LEFT), **_CONTAINERS)
 
 
+def _of_tools(*files: str) -> tuple[str, ...]:
+    return tuple(f"test/tool/test_{file}.py" for file in files)
+
+
+def _with_tools(name: str, tests: tuple[str, ...], without: tuple[str, ...] = ()) -> Shard:
+    options = ("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed")
+    return Shard(name, tests, without, options=options, needs=_MYSQL_8)
+
+
 def _upgrade(commit: str) -> tuple[str, ...]:
     return _in("upgrade", f"cluster_of_an_earlier_release_is_taken_over[{commit}]")
 
@@ -126,6 +135,11 @@ _BACKUP_VOLUME = _in(
 _ROLLING_UPGRADE = _in("nova_api", "nor_does_a_rolling_upgrade")
 _SHARED_MASTER = ("test/orchestration/test_shared_master.py", "test/orchestration/test_edited_pillar.py")
 _FIREWALLD = _in("ports", "a_stock_firewalld_is_refused_and_its_remedy_outlasts_a_reload")
+_BACKUP_TOOLS = _of_tools("backup", "backup_databases", "backup_model", "backup_tables")
+_REPLAY_TOOLS = _of_tools("backup_rehearsal", "backup_replay")
+_RESTORE_TOOLS = _of_tools(
+    "backup_object_store", "backup_offsite", "restore_faults", "restore_unfinished", "two_sites"
+)
 _MYSQL_8 = ("micromamba --version",)
 _NEWEST = released.COMMITS[-1]
 
@@ -186,12 +200,10 @@ SHARDS = (
     Shard("orchestration", ("test/orchestration",), _SHARED_MASTER),
     Shard("shared-master", _SHARED_MASTER),
     Shard("salt-3006", ("test/orchestration",), options=("-m", "old_salt"), venv="venv-3006"),
-    Shard(
-        "tools",
-        ("test/tool",),
-        options=("-n4", "--dist=load", "--maxschedchunk=1", "-m", "not timed"),
-        needs=_MYSQL_8,
-    ),
+    _with_tools("tools-backup", _BACKUP_TOOLS),
+    _with_tools("tools-replay", _REPLAY_TOOLS),
+    _with_tools("tools-restore", _RESTORE_TOOLS),
+    _with_tools("tools", ("test/tool",), (*_BACKUP_TOOLS, *_REPLAY_TOOLS, *_RESTORE_TOOLS)),
     Shard("tools-timed", ("test/tool",), options=("-n4", "--dist=loadfile", "-m", "timed"), needs=_MYSQL_8),
 )
 
