@@ -156,8 +156,12 @@ class Replay:
         return segment if segment.path.exists() else segment._replace(path=self._archive / segment.path.name)
 
     def _begin(self) -> None:
-        sql, self._events = self._sql, events.statuses(self._run_all)
+        self._events = events.statuses(self._run_all)
         self._position = gtids.replica_position(self._run_all)
+        self._open_channel()
+
+    def _open_channel(self) -> None:
+        sql = self._sql
         # The host is never asked. The flush closes the first relay log, so that it can be replaced.
         self._execute(f"{sql.change} {sql.host} = 'none' {sql.channel}; FLUSH RELAY LOGS {sql.channel}")
 
@@ -187,6 +191,10 @@ class Replay:
             most = most if begun == len(parts) else 0
             last = [waiting.popleft() for _ in range(begun)][-1]
             if misfit:
+                if trial.flavour() == "mysql":
+                    # After an error it would search the next relay log for what its worker has applied of this one.
+                    self._execute(f"RESET REPLICA {self._sql.channel}")
+                    self._open_channel()
                 (alone,) = self._write([Segment(last.path, misfit.start, misfit.end)])
                 dropped_parents.allow(Segment(self._relay_log, alone.start, alone.end))
                 self._play_as("IDEMPOTENT", [alone], meter)
