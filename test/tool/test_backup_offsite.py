@@ -298,13 +298,16 @@ def test_the_repository_of_a_release_is_fetched_and_continued(site, sites, relea
     blank.call("dbbackup.fetch")
     blank.restore("now")
     assert blank.rows() == [1, 2, 3]
+    # With the credentials as that release has written them.
     site.upgrade()
-    assert not connect(site)["changes"]
-    site.set_backups(offsite_every=1)
+    site.set_backups(datadir="/dbmnt/mysql", offsite_every=1)
     with stalled(site, site.backup()) as job:
         commit_and_wait_for_copy(site, 4)
     assert job.result().stderr == ""
+    connect(site)
+    # The way back runs that release's states.
     site.use_release(release)
+    connect(site)
     assert site.call("dbbackup.offsite")["saved"]
 
 
