@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import random
 import signal
 import socket
 import subprocess
@@ -37,10 +38,16 @@ root=$0; shift 2; exec chroot "$root" "$@"
 
 def small(flavour: str, **settings: Any) -> dict[str, Any]:
     """Return ``hadb:database`` for a server that starts quickly, on a port that is free now."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = int(probe.getsockname()[1])
+    # Below the ports that the kernel gives to clients, one of which could take the server's while that restarts.
+    port = next(filter(_is_free, random.SystemRandom().sample(range(20000, 32768), 100)))
     return database(flavour, port, innodb_log_file_size="8M", innodb_buffer_pool_size="32M", **settings)
+
+
+def _is_free(port: int) -> bool:
+    with socket.socket() as probe, contextlib.suppress(OSError):
+        probe.bind(("", port))
+        return True
+    return False
 
 
 def database(flavour: str, port: int = 13306, **settings: Any) -> dict[str, Any]:
@@ -209,15 +216,17 @@ class Node:
                 "--defaults-file=/etc/hadb/my.cnf",
             ]
         )
-        self.run(
+        waited = self.run(
             [
                 "sh",
                 "-c",
                 # The pid file comes after the socket, and `stop` goes by it.
                 "cd /run/mysqld; for i in $(seq 1200); do [ -S mysqld.sock -a -s mysqld.pid ] && exit 0; sleep 0.1;"
                 "done; cat /var/log/mysql/error.log >&2; exit 1",
-            ]
+            ],
+            check=False,
         )
+        assert not waited.returncode, f"the server has not started:\n{waited.stderr}"
 
     def stop(self, number: int = signal.SIGTERM) -> None:
         """End every server whose pid file is in this node's ``/run``, and no other process."""
