@@ -37,9 +37,9 @@ _PATIENCE = 1800  # s; a larger database is copied faster than that
 _LOOK = 0.5  # s
 _PIPE = 1 << 20
 _SUCCESS = "completed OK!"  # what the tool says at its end, beside exit code 0
-# Where it says up to where a copy has everything; the first name is that of MariaDB 10.
 UNKNOWN_GTIDS = "unknown"
 """In :func:`binlog_info` in place of the GTIDs. Where that has none, the server had none."""
+# Where it says up to where a copy has everything; the first name is that of MariaDB 10.
 _POSITION = ("xtrabackup_binlog_info", "mariadb_backup_binlog_info")
 # Where it lists the damaged pages that it has copied: a line with a file's name and id, and one with the pages.
 _BAD_PAGES = "innodb_corrupted_pages"
