@@ -305,6 +305,7 @@ def test_the_repository_of_a_release_is_fetched_and_continued(site, sites, relea
         commit_and_wait_for_copy(site, 4)
     assert job.result().stderr == ""
     connect(site)
+    assert not connect(site)["changes"]
     # The way back runs that release's states.
     site.use_release(release)
     connect(site)
