@@ -171,6 +171,7 @@ def test_a_living_server_is_described_so_that_only_hadbs_own_settings_change(nod
         "innodb_io_capacity",
         "innodb_io_capacity_max",
         "open_files_limit",
+        "performance_schema",
         "tmpdir",
         "slave_load_tmpdir",
         "replica_load_tmpdir",

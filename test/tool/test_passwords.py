@@ -40,7 +40,8 @@ from support import ROOT, load
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 SEED = int(os.environ.get("HADB_SEED", "1"))
-ADDRESS = "127.0.6.77"
+# One for each test that listens on Redfish's port, since they may run at once.
+ADDRESS, OTHER_DEVICE = "127.0.6.77", "127.0.6.78"
 ESCAPES = [
     r"\n",
     r"\\",
@@ -206,7 +207,7 @@ def test_at_a_bmc_over_redfish(run_all: Any, tmp_path: Path, monkeypatch: pytest
 def test_at_another_fence_device(run_all: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Both as hadb's check hands it to the agent, and as the CIB does."""
     monkeypatch.setattr(cib_devices, "SECRETS", str(tmp_path))
-    options = {"ip": ADDRESS, "username": "hadb", "systems_uri": MACHINE, "ssl_insecure": 1}
+    options = {"ip": OTHER_DEVICE, "username": "hadb", "systems_uri": MACHINE, "ssl_insecure": 1}
     device = {"agent": "fence_redfish", "options": options, "secrets": {"password": "(hidden)"}}
     document = {"nodes": {"db1": {"fencing": {"other": device}}}}
 
@@ -220,7 +221,7 @@ def test_at_another_fence_device(run_all: Any, tmp_path: Path, monkeypatch: pyte
     lines = "".join(
         f"{key}={value}\n" for key, value in cib_devices.parameters(document, "db1", "other").items()
     )
-    with scripted(ADDRESS, tmp_path, "hadb", "") as bmc:
+    with scripted(OTHER_DEVICE, tmp_path, "hadb", "") as bmc:
         for password in passwords(DEVICE["properties"]["secrets"]["additionalProperties"], 3, 128):
             bmc.accept("hadb", password)
             assert faults(password) == [], password
