@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from hadb_core import files
 from hadb_core.effects import sizes
-from hadb_core.errors import Refused
+from hadb_core.errors import HadbError, Refused
 from hadb_core.process import RunAll, start
 
 # A twentieth of a filesystem stays free, within these bytes.
@@ -70,21 +70,23 @@ def occupied(folder: Path) -> int:
 
 @contextlib.contextmanager
 def watched(disks: Sequence[Disk], stop: Callable[[], object]) -> Iterator[None]:
-    """Call ``stop`` when a disk is down to its reserve during a block, which then raises :class:`Full`."""
+    """Call ``stop`` while a disk is down to its reserve during a block, which then raises :class:`Full`."""
     ended = threading.Event()
     shortages: list[Full] = []
 
     def watch() -> None:
-        try:
-            while not ended.wait(_LOOK):
+        while not ended.wait(_LOOK):
+            try:
                 for disk in disks:
                     # Whoever writes there hears of a disk that fails.
                     with contextlib.suppress(OSError):
                         disk.require()
-        except Full as shortage:
-            if not ended.is_set():
-                shortages.append(shortage)
-                stop()
+            except Full as shortage:
+                if not ended.is_set():
+                    shortages.append(shortage)
+                    # The writer may have just ended, or not begun yet. The next look tries again.
+                    with contextlib.suppress(HadbError):
+                        stop()
 
     # Never joined: it may hang with a share.
     threading.Thread(target=watch, daemon=True).start()
