@@ -267,6 +267,7 @@ def test_statements_that_half_fail_are_replayed_as_they_went(site):
         "-- anew\nCREATE OR REPLACE TABLE family.parent (id INT PRIMARY KEY)",
         "SET STATEMENT lock_wait_timeout = 5 FOR DROP DATABASE family; CREATE DATABASE family",
         "DROP TABLE family.parent; CREATE TABLE family.parent (id BIGINT PRIMARY KEY)",
+        "DROP TABLE family.parent; CREATE TABLE family.parent (id BIGINT PRIMARY KEY); TRUNCATE family.parent",
         "/* anew */ create or replace database family",
         "CREATE OR REPLACE TABLE family.parent (id INT PRIMARY KEY) SELECT 7 AS id",
     ],
@@ -293,6 +294,16 @@ def test_a_parent_that_was_dropped_after_a_failover_is_dropped_in_the_replay(sit
 
 
 @any_server
+def test_a_restore_follows_another_without_a_commit_between_them(site):
+    site.backup()
+    site.query(FLUSH)
+    site.insert(3)
+    site.restore("now")
+    site.restore("now")
+    assert site.rows() == [1, 2, 3]
+
+
+@any_server
 def test_rows_do_not_depend_on_what_no_backup_has(site):
     site.query(
         "USE shop",
@@ -309,7 +320,7 @@ def test_rows_do_not_depend_on_what_no_backup_has(site):
     assert site.rows() == [1, 2, 3, 4]
 
 
-@mariadb
+@any_server
 def test_a_temporary_table_in_statements_outlives_a_rotation_and_the_last_catch_up(site):
     site.backup()
     with site.connect() as client, client.cursor() as cursor:

@@ -9,14 +9,16 @@ from __future__ import annotations
 from hadb_core.backup.store import binlog
 from hadb_core.backup.store.binlog import Segment
 
-_IS_A_PARENT, _DOES_NOT_FIT = "1451", "(errno: 150 "
+# The errors by which a parent is refused a drop and a `TRUNCATE`. No switch allows a change of the key's column.
+_IS_A_PARENT = ("1451", "1701")
+_DOES_NOT_FIT = "(errno: 150 "
 # The session's switches are the first variable of a query event. This byte and bit are `foreign_key_checks = 0`.
 _SWITCHES, _UNCHECKED = 17, 0x04
 
 
 def has_stopped(errno: str, error: str, commit: Segment) -> bool:
     """Return whether that is why a commit has failed with an error of this number and text."""
-    return (errno == _IS_A_PARENT or _DOES_NOT_FIT in error) and _changes_schema(commit)
+    return (errno in _IS_A_PARENT or _DOES_NOT_FIT in error) and _changes_schema(commit)
 
 
 def allow(commit: Segment) -> None:

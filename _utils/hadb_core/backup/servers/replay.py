@@ -35,6 +35,10 @@ _IN_MEMORY = (
     "SELECT JSON_OBJECT('name', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME)) FROM information_schema.TABLES"
     " WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE';\n"
 )
+_TEMPORARY = (
+    "SELECT JSON_OBJECT('tables', VARIABLE_VALUE) FROM performance_schema.global_status"
+    " WHERE VARIABLE_NAME = 'Replica_open_temp_tables' AND VARIABLE_VALUE > 0;\n"
+)
 _OF_WORKERS = (
     "SELECT JSON_OBJECT('error', LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker"
     " WHERE LAST_ERROR_NUMBER <> 0;\n"
@@ -165,6 +169,16 @@ class Replay:
         # The host is never asked. The flush closes the first relay log, so that it can be replaced.
         self._execute(f"{sql.change} {sql.host} = 'none' {sql.channel}; FLUSH RELAY LOGS {sql.channel}")
 
+    def _forget_relay_log(self) -> None:
+        """Keep MySQL from searching the next relay log for what its worker has applied of the last one.
+
+        It does so after an error, and where a new timeline has begun with a binlog whose name sorts lower. The reset
+        would drop the temporary tables of a binlog in statements, which no start of a timeline outlives.
+        """
+        if trial.flavour() == "mysql" and not db_client.query(self._run_all, _TEMPORARY, trial.SOCKET):
+            self._execute(f"RESET REPLICA {self._sql.channel}")
+            self._open_channel()
+
     def _pieces(self, segments: Iterable[Segment]) -> Iterator[tuple[Segment, bool]]:
         """Yield segments, and whether the rows of damaged tables have to be kept out of each."""
         for segment in segments:
@@ -191,10 +205,6 @@ class Replay:
             most = most if begun == len(parts) else 0
             last = [waiting.popleft() for _ in range(begun)][-1]
             if misfit:
-                if trial.flavour() == "mysql":
-                    # After an error it would search the next relay log for what its worker has applied of this one.
-                    self._execute(f"RESET REPLICA {self._sql.channel}")
-                    self._open_channel()
                 (alone,) = self._write([Segment(last.path, misfit.start, misfit.end)])
                 dropped_parents.allow(Segment(self._relay_log, alone.start, alone.end))
                 self._play_as("IDEMPOTENT", [alone], meter)
@@ -249,6 +259,7 @@ class Replay:
 
     def _write(self, segments: Iterable[Segment], most: int = 0) -> list[_Part]:
         """Make the first segment the relay log, with the binlogs after it that fit into ``most`` bytes."""
+        self._forget_relay_log()
         parts: list[_Part] = []
         with self._relay_log.open("wb") as relay_log:
             for segment in map(self._located, segments):
