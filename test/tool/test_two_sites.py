@@ -78,6 +78,8 @@ def test_a_backup_whose_gtids_are_unknown_seeds_no_standby(sites, tmp_path, why)
     pem = identity(tmp_path)
     north, south = (Side(sites("trixie" if why == "purged" else "bookworm"), one, pem) for one in (7, 9))
     begin(north, south)
+    # As on a source that has been a replica. The tool then names this old position in the place of none.
+    north.site.query("DELETE FROM shop.sold", "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
     if why == "purged":
         north.site.query("SET server_id = 1", "INSERT INTO shop.sold (id) VALUES (1)")
         north.site.wrap("mariadb-backup", PURGING_AFTER_THE_COPY)

@@ -66,7 +66,7 @@ def position_of(run_all: RunAll, seed: Path, flavour: str) -> str:
     if seed.is_dir():
         said = "".join(files.text(one) for one in seed.glob("*_checkpoints"))
         position = hot_copy.binlog_info(seed).split()[2:]
-        if "log-applied" not in said or not position:
+        if "log-applied" not in said or not position or hot_copy.UNKNOWN_GTIDS in position:
             raise Refused(
                 f"{seed} is no prepared backup with a GTID", f"`mariadb-backup --prepare`, or {again}"
             )

@@ -117,7 +117,7 @@ class Copying:
     def _record_position(self, end: Mapping[str, Any]) -> None:
         """Write into a copy of MariaDB its place in the binlog, and the GTIDs that the server has for that place.
 
-        The tool names no GTID if the last commit had an earlier server id, so the server is asked for every copy.
+        The tool names no GTID, or an old one, if the last commit had another server id. So only the server is trusted.
         """
         if not end:
             return
@@ -125,11 +125,9 @@ class Copying:
         asked = f"SELECT JSON_OBJECT('at', BINLOG_GTID_POS({db_sql.text(name)}, {offset}));\n"
         gtids = db_client.query(self._run_all, asked, self._site.socket)[0]["at"]
         # NULL: that binlog was purged meanwhile, or MariaDB 10.11 has met an event above `max_allowed_packet` in it.
-        if gtids is None:
-            written = hot_copy.binlog_info(draft).split()
-            is_of_use = written[:2] == [name, str(offset)] and written[2:]
-            gtids = written[2] if is_of_use else hot_copy.UNKNOWN_GTIDS
-        hot_copy.move_position(draft, [name, str(offset), gtids])
+        # The tool's GTIDs then stay behind that word: a restore takes the domains from them.
+        unknown = [hot_copy.UNKNOWN_GTIDS, *hot_copy.binlog_info(draft).split()[2:]]
+        hot_copy.move_position(draft, [name, str(offset), *(unknown if gtids is None else [gtids])])
 
     def _complete(
         self, copy: Copy, source: table_files.Source, lacking: set[Table], taken: room.Disk
