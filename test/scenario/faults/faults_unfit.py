@@ -148,7 +148,8 @@ WAYS = (
 )  # fmt: skip
 HARMLESS = (
     Way("a cable cut", "link 0", cuts=("hb1",), ends=None, not_with=("hadb:heartbeat",)),
-    Way("a path dead", "paths?", cuts=("san1 {passive}",), ends=None),
+    # Until the kernel gives the path up, the node may tell of a LUN that cannot be read.
+    Way("a path dead", "has 1 of 2 paths", cuts=("san1 {passive}",), ends=None),
     _zoned(),
 )  # fmt: skip
 
