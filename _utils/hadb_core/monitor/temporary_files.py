@@ -29,6 +29,11 @@ _RUNNING = {
     "mysql": "SELECT THREAD_OS_ID, PROCESSLIST_ID, PROCESSLIST_USER FROM performance_schema.threads "
     "WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_COMMAND IN ('Query', 'Execute')",
 }
+# InnoDB's own threads write a temporary table of MySQL, so only the server knows whose it is.
+_OWNERS = (
+    "SELECT THREAD_OS_ID, SIZE FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES "
+    "JOIN performance_schema.threads ON PROCESSLIST_ID = ID ORDER BY SIZE DESC"
+)
 
 
 class Usage(NamedTuple):
@@ -38,10 +43,13 @@ class Usage(NamedTuple):
     written: dict[str, int]
 
 
-def heavy_writers(before: Usage, now: Usage, free: int) -> list[str]:
-    """Return the threads to blame, the worst first, if temporary files grow and take more than they leave free."""
-    if now.temporary < max(free, _SMALL) or now.temporary - before.temporary < _NOTABLE:
-        return []
+def _is_filling(before: Usage, now: Usage, free: int) -> bool:
+    """Return whether temporary files grow, and take more than they leave free."""
+    return now.temporary >= max(free, _SMALL) and now.temporary - before.temporary >= _NOTABLE
+
+
+def _heavy_writers(before: Usage, now: Usage) -> list[str]:
+    """Return the threads that have written much between two looks, the worst first."""
     gains = {thread: written - before.written.get(thread, 0) for thread, written in now.written.items()}
     return sorted((one for one in gains if gains[one] >= _NOTABLE), key=lambda one: -gains[one])
 
@@ -72,8 +80,8 @@ class TemporaryFiles:
             self._usage = None
         elif self._usage is None or self._free - free >= _NOTABLE:
             before, self._usage, self._free = self._usage, self._measure(), free
-            if before and (threads := heavy_writers(before, self._usage, free)):
-                self._end_session(threads, self._usage.temporary, free)
+            if before and _is_filling(before, self._usage, free):
+                self._end_session(_heavy_writers(before, self._usage), self._usage.temporary, free)
         self._free = max(self._free, free)
         return min(max(spare / _FASTEST, free / _FASTEST / 4, _SHORTEST_PAUSE), _LONGEST_PAUSE)
 
@@ -96,6 +104,10 @@ class TemporaryFiles:
         database = self._node.database
         session = DbSession(database["socket"])
         try:
+            owners = session.rows(_OWNERS) if database["flavour"] == "mysql" else []
+            # Where sorts take the greater part, the owner of a table is not to blame.
+            if sum(int(size) for _, size in owners) > temporary // 2:
+                threads = [thread for thread, size in owners if int(size) >= _SMALL] + threads
             running = {
                 thread: (number, user) for thread, number, user in session.rows(_RUNNING[database["flavour"]])
             }
