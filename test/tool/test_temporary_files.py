@@ -7,6 +7,7 @@ import signal
 import subprocess
 import threading
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -16,6 +17,7 @@ from backup_site import Site
 from chroots import in_faults
 from database_agent import Database
 from database_chroot import Node, small
+from scenario.wait import until
 
 from hadb_core.database import db_server
 from hadb_core.effects import db_client
@@ -117,11 +119,9 @@ def test_mariadb_itself_refuses_a_table_that_would_fill_the_volume(db: Database)
         assert db.node.sql(f"UPDATE nova.instances SET user_data = MD5(RAND()) WHERE id = 1; {NOVA}") == "3"
 
 
-@pytest.mark.parametrize("query", [TABLE, SORT], ids=["table", "sort"])
-@pytest.mark.parametrize("db", SERVERS, indirect=True)
-def test_the_monitor_ends_what_the_servers_limits_let_through(
-    db: Database, query: str, monkeypatch, capsys
-) -> None:
+@pytest.fixture
+def least(db: Database, monkeypatch) -> Iterator[list[int]]:
+    """Have the monitor watch a server with little room, and give the free bytes that each look has left."""
     node, volume = db.node, db.node.work / "dbmnt"
     db.started()
     node.sql(
@@ -153,14 +153,36 @@ def test_the_monitor_ends_what_the_servers_limits_let_through(
 
     watcher = threading.Thread(target=watch)
     watcher.start()
-    try:
-        said = refusal(db, query)
-        assert node.sql(f"UPDATE nova.instances SET user_data = 'new' WHERE id = 1; {NOVA}") == "3"
-    finally:
-        done.set()
-        watcher.join()
-    assert "ended session" in capsys.readouterr().out, said
+    yield least
+    done.set()
+    watcher.join()
+
+
+@pytest.mark.parametrize("query", [TABLE, SORT], ids=["table", "sort"])
+@pytest.mark.parametrize("db", SERVERS, indirect=True)
+def test_the_monitor_ends_what_the_servers_limits_let_through(
+    db: Database, query: str, least, capsys
+) -> None:
+    said = refusal(db, query)
+    assert db.node.sql(f"UPDATE nova.instances SET user_data = 'new' WHERE id = 1; {NOVA}") == "3"
+    until(lambda: "ended session" in capsys.readouterr().out, 30, said, 0.1)
     assert "No space left" not in said and min(least) > 0
+
+
+@pytest.mark.parametrize("db", SERVERS[2:], indirect=True)
+def test_mysql_keeps_the_space_of_a_past_table_and_its_session_is_not_blamed(db: Database, least) -> None:
+    past = f"{TABLE.replace('8000000', '70000')}; DO SLEEP(600)"
+    sleeping = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"
+    with ThreadPoolExecutor() as pool:
+        innocent = pool.submit(db.node.sql, past)
+        session = until(lambda: db.node.sql(sleeping), 120, "the first query does not end", 0.3)
+        try:
+            assert "Lost connection" in refusal(db, SORT)
+            assert db.node.sql(sleeping) == session
+        finally:
+            if not innocent.done():
+                db.node.sql(f"KILL QUERY {session}")
+    assert min(least) > 0
 
 
 def test_a_server_whose_volume_has_failed_is_waited_for_no_longer(db: Database) -> None:

@@ -29,15 +29,16 @@ _RUNNING = {
     "mysql": "SELECT THREAD_OS_ID, PROCESSLIST_ID, PROCESSLIST_USER FROM performance_schema.threads "
     "WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_COMMAND IN ('Query', 'Execute')",
 }
-# InnoDB's own threads write a temporary table of MySQL, so only the server knows whose it is.
+# InnoDB's own threads write MySQL's temporary tables, into a file that a session keeps until it ends.
+_TABLESPACE = ".ibt"
 _OWNERS = (
-    "SELECT THREAD_OS_ID, SIZE FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES "
-    "JOIN performance_schema.threads ON PROCESSLIST_ID = ID ORDER BY SIZE DESC"
+    "SELECT SUBSTRING_INDEX(PATH, '/', -1), ID, PROCESSLIST_USER "
+    "FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES JOIN performance_schema.threads ON PROCESSLIST_ID = ID"
 )
 
 
 class Usage(NamedTuple):
-    """Bytes in a server's temporary files, and those that each of its threads has written so far."""
+    """Bytes in a server's temporary files, and those of each writer so far: a thread, or a session's tablespace."""
 
     temporary: int
     written: dict[str, int]
@@ -49,8 +50,8 @@ def _is_filling(before: Usage, now: Usage, free: int) -> bool:
 
 
 def _heavy_writers(before: Usage, now: Usage) -> list[str]:
-    """Return the threads that have written much between two looks, the worst first."""
-    gains = {thread: written - before.written.get(thread, 0) for thread, written in now.written.items()}
+    """Return the writers of much between two looks, the worst first."""
+    gains = {writer: written - before.written.get(writer, 0) for writer, written in now.written.items()}
     return sorted((one for one in gains if gains[one] >= _NOTABLE), key=lambda one: -gains[one])
 
 
@@ -95,23 +96,21 @@ class TemporaryFiles:
                 if path.is_relative_to(self._node.mount_point) and _is_temporary(path.name):
                     found = descriptor.stat()
                     sizes[found.st_ino] = found.st_blocks * 512
+                    if path.suffix == _TABLESPACE:
+                        written[path.name] = sizes[found.st_ino]
         for thread in (process / "task").iterdir():
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 written[thread.name] = processes.io_counters(thread)["wchar"]
         return Usage(sum(sizes.values()), written)
 
-    def _end_session(self, threads: list[str], temporary: int, free: int) -> None:
+    def _end_session(self, writers: list[str], temporary: int, free: int) -> None:
         database = self._node.database
         session = DbSession(database["socket"])
         try:
-            owners = session.rows(_OWNERS) if database["flavour"] == "mysql" else []
-            # Where sorts take the greater part, the owner of a table is not to blame.
-            if sum(int(size) for _, size in owners) > temporary // 2:
-                threads = [thread for thread, size in owners if int(size) >= _SMALL] + threads
-            running = {
-                thread: (number, user) for thread, number, user in session.rows(_RUNNING[database["flavour"]])
-            }
-            if blamed := next((running[thread] for thread in threads if thread in running), None):
+            rows = session.rows(_RUNNING[database["flavour"]])
+            rows += session.rows(_OWNERS) if database["flavour"] == "mysql" else []
+            sessions = {writer: (number, user) for writer, number, user in rows}
+            if blamed := next((sessions[writer] for writer in writers if writer in sessions), None):
                 # Not only its query: a session keeps its binlog cache, and in MySQL its temporary tablespace.
                 session.rows(f"KILL CONNECTION {int(blamed[0])}")
                 print(
@@ -135,4 +134,4 @@ def _is_temporary(name: str) -> bool:
     )
     # A dropped table or a removed log may still be open. Their names have a dot.
     is_nameless = name.endswith(" (deleted)") and "." not in name.removeprefix("mysql_temptable.")
-    return is_table or is_nameless or name.endswith(".ibt")
+    return is_table or is_nameless or name.endswith(_TABLESPACE)
