@@ -89,6 +89,24 @@ def test_no_row_is_lost_no_account_comes_along_and_a_difference_stops_the_promot
     new.wait_for("two-writers")
 
 
+@pytest.mark.parametrize("old_and_new", [("trixie", "trixie", "backup")], indirect=True, ids="-".join)
+def test_a_backup_whose_tool_has_noted_an_old_gtid_is_refused_and_a_dump_does(old_and_new):
+    old, new, kind = old_and_new
+    old.site.query(
+        "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos",
+        "SET server_id = 5",
+        "INSERT INTO shop.kinds (name) VALUES ('once')",
+    )
+    with pytest.raises(Failed, match=r"but the source's binlog has 0-5-\d+ there.*mariadb-dump"):
+        seed(old, new, kind)
+    shutil.rmtree(new.site.outside("/run/seed"))
+    seed(old, new, "dump")
+    new.wait_for()
+    old.site.query("SET GLOBAL read_only = ON")
+    new.promote()
+    assert len(new.site.query("SELECT 1 FROM shop.kinds WHERE name = 'once'")) == 1
+
+
 def test_from_galera_the_rows_of_another_node_arrive_too(sites, tmp_path):
     pem = identity(tmp_path)
     old, beside = (Side(sites(), 1, pem) for _ in range(2))

@@ -164,7 +164,7 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
 def _seed_plain(host: Host, servers: Servers, source: State, replace: bool, test: bool, tell: Tell) -> Seeded:
     document, here = host.document(), servers.link
     seed = Path(document["other_site"]["seed"])
-    moving_in.position_of(host.run_all, seed, here.flavour)
+    moving_in.position_of(host.run_all, servers, seed)
     # Its tables are the source's, or those of a load that was interrupted.
     warnings = preparation.require_consent(trial.tables(host.run_all, here.socket), replace, test)
     if not test:

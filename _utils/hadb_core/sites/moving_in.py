@@ -43,7 +43,7 @@ WHERE TABLE_TYPE != 'VIEW' AND TABLE_SCHEMA NOT IN ('information_schema', 'perfo
 def load(run_all: RunAll, servers: Servers, seed: Path, source: State, config: str, tell: Tell) -> None:
     """Give the closed server the databases of a dump, or of a prepared ``mariadb-backup``, and their position."""
     link = servers.link
-    position = position_of(run_all, seed, link.flavour)
+    position = position_of(run_all, servers, seed)
     servers.stop_following()
     servers.close()
     servers.forget_terms()
@@ -60,17 +60,27 @@ def load(run_all: RunAll, servers: Servers, seed: Path, source: State, config: s
     servers.begin_at(commits, source.term)
 
 
-def position_of(run_all: RunAll, seed: Path, flavour: str) -> str:
+def position_of(run_all: RunAll, servers: Servers, seed: Path) -> str:
     """Return the GTIDs that a seed is of. Raises Refused for one that cannot be used."""
-    again = f"make a dump at the source with `{DUMP[flavour]}`"
+    again = f"make a dump at the source with `{DUMP[servers.link.flavour]}`"
     if seed.is_dir():
         said = "".join(files.text(one) for one in seed.glob("*_checkpoints"))
-        position = hot_copy.binlog_info(seed).split()[2:]
-        if "log-applied" not in said or not position or hot_copy.UNKNOWN_GTIDS in position:
+        words = hot_copy.binlog_info(seed).split()
+        if "log-applied" not in said or len(words) < 3 or hot_copy.UNKNOWN_GTIDS in words:
             raise Refused(
                 f"{seed} is no prepared backup with a GTID", f"`mariadb-backup --prepare`, or {again}"
             )
-        return position[0]
+        binlog, offset, position = words[:3]
+        # The tool notes an old GTID if the last commit had another server id. The source's answer cannot replace it:
+        # a backup of another server may have the same place by chance.
+        logged = servers.gtids_of_other_at(binlog, int(offset))
+        if not set(logged) <= set(position.split(",")):
+            raise Refused(
+                f"{seed} names the GTIDs {position} for {binlog}:{offset}, "
+                f"but the source's binlog has {','.join(logged)} there",
+                again,
+            )
+        return position
     with seed.open("rb") as file:
         ends = file.read(_AROUND).decode(errors="replace") + "\n" + files.end(seed, _AROUND)
     if "\n-- Dump completed" not in ends[-200:]:

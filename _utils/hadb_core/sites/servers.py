@@ -66,6 +66,13 @@ class Servers:
             return found._replace(term=Term(1, found.server_id), is_closed=found.is_read_only)
         return found
 
+    def gtids_of_other_at(self, binlog: str, offset: int) -> list[str]:
+        """Return the GTIDs at a place in the binlog of the other site's MariaDB; none if it has no such place."""
+        asked = f"SELECT IFNULL(BINLOG_GTID_POS({db_sql.text(binlog)}, {offset}), '')"
+        # It reads the binlog up to that place.
+        done = run(self.run_all, self._remote(asked, _OTHER), stdin=self._login(), timeout=None)
+        return done.out.replace(",", " ").split()
+
     def to_both(self, sql: str) -> list[tuple[list[str], str]]:
         """Return the command line and the input that ask this site's server, and the same for the other's."""
         local = db_server.local_client(db_client.program(), self.link.socket)

@@ -1,5 +1,7 @@
 """Where a server that moves in begins to follow, by a backup of its source."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from hadb_core.errors import Refused
@@ -12,11 +14,16 @@ def seed(folder, gtids):
     return folder
 
 
-def test_it_begins_at_the_backups_gtids(tmp_path):
-    assert moving_in.position_of(None, seed(tmp_path, "0-1-7,2-1-3"), "mariadb") == "0-1-7,2-1-3"
+def source(*logged):
+    return SimpleNamespace(link=SimpleNamespace(flavour="mariadb"), gtids_of_other_at=lambda *_: logged)
+
+
+@pytest.mark.parametrize("logged", [(), ("0-1-7",), ("2-1-3", "0-1-7")])
+def test_it_begins_at_the_backups_gtids(tmp_path, logged):
+    assert moving_in.position_of(None, source(*logged), seed(tmp_path, "0-1-7,2-1-3")) == "0-1-7,2-1-3"
 
 
 @pytest.mark.parametrize("gtids", ["", "unknown", "unknown\t0-1-7"])
 def test_a_backup_without_them_is_refused(tmp_path, gtids):
     with pytest.raises(Refused, match="no prepared backup with a GTID"):
-        moving_in.position_of(None, seed(tmp_path, gtids), "mariadb")
+        moving_in.position_of(None, source(), seed(tmp_path, gtids))
