@@ -164,13 +164,14 @@ def seed(host: Host, replace: bool = False, test: bool = False, progress: bool =
 def _seed_plain(host: Host, servers: Servers, source: State, replace: bool, test: bool, tell: Tell) -> Seeded:
     document, here = host.document(), servers.link
     seed = Path(document["other_site"]["seed"])
-    moving_in.position_of(host.run_all, servers, seed)
+    position = moving_in.position_of(host.run_all, servers, seed)
     # Its tables are the source's, or those of a load that was interrupted.
     warnings = preparation.require_consent(trial.tables(host.run_all, here.socket), replace, test)
     if not test:
         turn.take(Path(settings.LOCK), within=0)
         with site_role.changing():
-            moving_in.load(host.run_all, servers, seed, source, document["database"]["config_file"], tell)
+            config = document["database"]["config_file"]
+            moving_in.load(host.run_all, servers, seed, position, source, config, tell)
             site_role.write(here.datadir, Role(source.term, is_writer=False))
         keeper.keep(servers, tell)
     return {"name": str(seed), "warnings": warnings}

@@ -40,10 +40,11 @@ WHERE TABLE_TYPE != 'VIEW' AND TABLE_SCHEMA NOT IN ('information_schema', 'perfo
 """
 
 
-def load(run_all: RunAll, servers: Servers, seed: Path, source: State, config: str, tell: Tell) -> None:
+def load(
+    run_all: RunAll, servers: Servers, seed: Path, position: str, source: State, config: str, tell: Tell
+) -> None:
     """Give the closed server the databases of a dump, or of a prepared ``mariadb-backup``, and their position."""
     link = servers.link
-    position = position_of(run_all, servers, seed)
     servers.stop_following()
     servers.close()
     servers.forget_terms()
