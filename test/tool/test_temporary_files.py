@@ -119,8 +119,13 @@ def test_mariadb_itself_refuses_a_table_that_would_fill_the_volume(db: Database)
         assert db.node.sql(f"UPDATE nova.instances SET user_data = MD5(RAND()) WHERE id = 1; {NOVA}") == "3"
 
 
+def leave_free(filler: Path, left: int) -> None:
+    length = shutil.disk_usage(filler.parent).free - left
+    subprocess.run(["fallocate", "--length", str(length), filler], check=True)
+
+
 @pytest.fixture
-def least(db: Database, monkeypatch) -> Iterator[list[int]]:
+def watched(db: Database, monkeypatch) -> Iterator[list[int]]:
     """Have the monitor watch a server with little room, and give the free bytes that each look has left."""
     node, volume = db.node, db.node.work / "dbmnt"
     db.started()
@@ -128,8 +133,7 @@ def least(db: Database, monkeypatch) -> Iterator[list[int]]:
         f"{TABLES}; CREATE TABLE many SELECT a.id * 1000000 + b.id * 1000 + c.id id {_ROWS} WHERE c.id <= 10"
     )
     # The data has grown since the limits were set.
-    free = shutil.disk_usage(volume).free
-    subprocess.run(["fallocate", "--length", str(free - (230 << 20)), volume / "data"], check=True)
+    leave_free(volume / "data", 230 << 20)
     monkeypatch.setattr(db_client, "program", lambda: "mysql")
     outside = db_server.local_client
     monkeypatch.setattr(db_server, "local_client", lambda *args, **how: node._argv(outside(*args, **how)))
@@ -161,28 +165,34 @@ def least(db: Database, monkeypatch) -> Iterator[list[int]]:
 @pytest.mark.parametrize("query", [TABLE, SORT], ids=["table", "sort"])
 @pytest.mark.parametrize("db", SERVERS, indirect=True)
 def test_the_monitor_ends_what_the_servers_limits_let_through(
-    db: Database, query: str, least, capsys
+    db: Database, query: str, watched, capsys
 ) -> None:
     said = refusal(db, query)
     assert db.node.sql(f"UPDATE nova.instances SET user_data = 'new' WHERE id = 1; {NOVA}") == "3"
     until(lambda: "ended session" in capsys.readouterr().out, 30, said, 0.1)
-    assert "No space left" not in said and min(least) > 0
+    assert "No space left" not in said and min(watched) > 0
 
 
 @pytest.mark.parametrize("db", SERVERS[2:], indirect=True)
-def test_mysql_keeps_the_space_of_a_past_table_and_its_session_is_not_blamed(db: Database, least) -> None:
+def test_mysql_keeps_the_space_of_a_past_table_and_nobody_is_blamed_for_it(db: Database, watched) -> None:
     past = f"{TABLE.replace('8000000', '70000')}; DO SLEEP(600)"
-    sleeping = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"
+    sleeping = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = 'DO SLEEP(600)'"
+    small_sort = SORT.replace("ORDER BY", "WHERE IF(id < 2000000, NOT SLEEP(0.001), FALSE) ORDER BY")
+    volume = db.node.work / "dbmnt"
     with ThreadPoolExecutor() as pool:
         innocent = pool.submit(db.node.sql, past)
         session = until(lambda: db.node.sql(sleeping), 120, "the first query does not end", 0.3)
         try:
             assert "Lost connection" in refusal(db, SORT)
+            until(lambda: shutil.disk_usage(volume).free > 100 << 20, 30, "the sort's files stay", 0.1)
+            # Less is left than the past table has taken.
+            leave_free(volume / "more data", 60 << 20)
+            assert len(db.node.sql(small_sort).split()) == 2000
             assert db.node.sql(sleeping) == session
         finally:
             if not innocent.done():
                 db.node.sql(f"KILL QUERY {session}")
-    assert min(least) > 0
+    assert min(watched) > 0
 
 
 def test_a_server_whose_volume_has_failed_is_waited_for_no_longer(db: Database) -> None:

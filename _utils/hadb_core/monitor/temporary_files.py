@@ -22,12 +22,14 @@ _NOTABLE = 1 << 20  # bytes between two looks; ordinary queries write less
 _SMALL = 16 << 20  # bytes of temporary files that are never the reason for a full volume
 _FASTEST = 2 << 30  # bytes a second at which a server is taken to fill the page cache
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.1, 2.0  # s
-_RUNNING = {
-    # One that was ended may write on for a while. The next writer must not be blamed for that.
+# A session that was ended may write on for a while, and one whose transaction fills the binlog's cache sleeps between
+# its statements. The next writer must not be blamed for either.
+_CLIENTS = {
     "mariadb": "SELECT TID, ID, USER FROM information_schema.PROCESSLIST "
-    "WHERE COMMAND IN ('Query', 'Execute', 'Killed')",
+    # With a pool of threads, sleepers name the thread of their last query. The last row of a thread counts.
+    "WHERE COMMAND IN ('Query', 'Execute', 'Sleep', 'Killed') ORDER BY COMMAND <> 'Sleep'",
     "mysql": "SELECT THREAD_OS_ID, PROCESSLIST_ID, PROCESSLIST_USER FROM performance_schema.threads "
-    "WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_COMMAND IN ('Query', 'Execute')",
+    "WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_COMMAND IN ('Query', 'Execute', 'Sleep')",
 }
 # InnoDB's own threads write MySQL's temporary tables, into a file that a session keeps until it ends.
 _TABLESPACE = ".ibt"
@@ -44,14 +46,13 @@ class Usage(NamedTuple):
     written: dict[str, int]
 
 
-def _is_filling(before: Usage, now: Usage, free: int) -> bool:
-    """Return whether temporary files grow, and take more than they leave free."""
-    return now.temporary >= max(free, _SMALL) and now.temporary - before.temporary >= _NOTABLE
-
-
-def _heavy_writers(before: Usage, now: Usage) -> list[str]:
-    """Return the writers of much between two looks, the worst first."""
+def _to_blame(before: Usage, now: Usage, free: int) -> list[str]:
+    """Return the writers of much, the worst first, if temporary files grow and take more than they leave free."""
     gains = {writer: written - before.written.get(writer, 0) for writer, written in now.written.items()}
+    # A tablespace keeps the space of a finished table, which ending another session does not free.
+    at_rest = sum(now.written[one] for one in gains if one.endswith(_TABLESPACE) and gains[one] <= 0)
+    if now.temporary - at_rest < max(free, _SMALL) or now.temporary - before.temporary < _NOTABLE:
+        return []
     return sorted((one for one in gains if gains[one] >= _NOTABLE), key=lambda one: -gains[one])
 
 
@@ -81,8 +82,8 @@ class TemporaryFiles:
             self._usage = None
         elif self._usage is None or self._free - free >= _NOTABLE:
             before, self._usage, self._free = self._usage, self._measure(), free
-            if before and _is_filling(before, self._usage, free):
-                self._end_session(_heavy_writers(before, self._usage), self._usage.temporary, free)
+            if before and (writers := _to_blame(before, self._usage, free)):
+                self._end_session(writers, self._usage.temporary, free)
         self._free = max(self._free, free)
         return min(max(spare / _FASTEST, free / _FASTEST / 4, _SHORTEST_PAUSE), _LONGEST_PAUSE)
 
@@ -100,14 +101,15 @@ class TemporaryFiles:
                         written[path.name] = sizes[found.st_ino]
         for thread in (process / "task").iterdir():
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                written[thread.name] = processes.io_counters(thread)["wchar"]
+                # Not wchar, which also counts the rows that go to a client by TLS.
+                written[thread.name] = processes.io_counters(thread)["write_bytes"]
         return Usage(sum(sizes.values()), written)
 
     def _end_session(self, writers: list[str], temporary: int, free: int) -> None:
         database = self._node.database
         session = DbSession(database["socket"])
         try:
-            rows = session.rows(_RUNNING[database["flavour"]])
+            rows = session.rows(_CLIENTS[database["flavour"]])
             rows += session.rows(_OWNERS) if database["flavour"] == "mysql" else []
             sessions = {writer: (number, user) for writer, number, user in rows}
             if blamed := next((sessions[writer] for writer in writers if writer in sessions), None):

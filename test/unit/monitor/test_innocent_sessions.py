@@ -1,7 +1,9 @@
 """Sessions that the bound of temporary files must leave alone."""
 
 import os
+import socket
 import sqlite3
+import threading
 from contextlib import closing
 from types import SimpleNamespace
 
@@ -38,12 +40,26 @@ def test_a_dropped_table_or_removed_log_is_no_temporary_file(guard, tmp_path, na
         assert bool(guard._measure().temporary) == counts
 
 
-def test_no_other_is_blamed_while_an_ended_session_writes_on(guard, monkeypatch):
+def test_rows_that_go_to_a_client_are_no_writes(guard):
+    """OpenSSL sends with write(), as to a file."""
+    thread = str(threading.get_native_id())
+    before = guard._measure().written[thread]
+    server, client = socket.socketpair()
+    with server, client:
+        for _ in range(1000):
+            client.recv(os.write(server.fileno(), bytes(8192)))
+    assert guard._measure().written[thread] == before
+
+
+@pytest.mark.parametrize(
+    "command", ["Killed", "Sleep"], ids=["ended and writing on", "between two statements"]
+)
+def test_no_other_is_blamed_for_a_session_that_runs_no_query(guard, monkeypatch, command):
     with closing(sqlite3.connect(":memory:")) as server:
         server.executescript(
             "ATTACH ':memory:' AS information_schema;"
             "CREATE TABLE information_schema.PROCESSLIST (TID, ID, USER, COMMAND);"
-            "INSERT INTO PROCESSLIST VALUES ('101', '1', 'report', 'Killed'), ('102', '2', 'nova', 'Query')"
+            f"INSERT INTO PROCESSLIST VALUES ('101', '1', 'job', '{command}'), ('102', '2', 'nova', 'Query')"
         )
         killed = []
         session = SimpleNamespace(
