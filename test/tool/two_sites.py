@@ -86,9 +86,10 @@ class Side:
             "flavour": self.site.flavour,
             "socket": "/run/mysqld/mysqld.sock",
         }
-        (self.site.work / "etc/other-site.json").write_text(
-            json.dumps(said | {"datadir": "/dbmnt/mysql"} | more)
-        )
+        # Replaced in one step, as hadb does it: the keeper may be reading.
+        draft = self.site.work / "etc/other-site.draft"
+        draft.write_text(json.dumps(said | {"datadir": "/dbmnt/mysql"} | more))
+        draft.replace(draft.with_suffix(".json"))
 
     def call(self, expression):
         python = ["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", _CALL, expression]
