@@ -17,6 +17,7 @@ from backup_site import PLACE
 from database_chroot import Failed
 from scenario.wait import until
 
+from hadb_core import files
 from hadb_core.database import db_sites
 
 PASSWORD, PATIENCE = "lab-only 'site'", 30
@@ -87,9 +88,8 @@ class Side:
             "socket": "/run/mysqld/mysqld.sock",
         }
         # Replaced in one step, as hadb does it: the keeper may be reading.
-        draft = self.site.work / "etc/other-site.draft"
-        draft.write_text(json.dumps(said | {"datadir": "/dbmnt/mysql"} | more))
-        draft.replace(draft.with_suffix(".json"))
+        text = json.dumps(said | {"datadir": "/dbmnt/mysql"} | more)
+        files.replace(self.site.work / "etc/other-site.json", text, mode=0o600)
 
     def call(self, expression):
         python = ["env", "PYTHONPATH=/mnt/_utils", "python3", "-B", "-c", _CALL, expression]
