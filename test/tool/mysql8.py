@@ -3,6 +3,7 @@ Debian's own MySQL, which is a later one."""
 
 from __future__ import annotations
 
+import fcntl
 import os
 import re
 import shutil
@@ -32,8 +33,15 @@ def packages(name: str) -> Path:
     """Return the directory with mysql-server and mysql-client, built if it is not there."""
     version = VERSIONS[name]
     final = Path(os.environ.get("HADB_CACHE", "/root/.cache/hadb"), f"mysql-{version}")
-    if final.exists():
-        return final
+    # Several workers of pytest may miss it at once.
+    with Path(f"{final}.lock").open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not final.exists():
+            _build(version, final)
+    return final
+
+
+def _build(version: str, final: Path) -> None:
     assert shutil.which("micromamba"), "the tests of MySQL 8 need micromamba; see docs/development.md"
     with tempfile.TemporaryDirectory(dir=final.parent) as scratch:
         conda, root, built = (Path(scratch, part) for part in ("conda", "root", "built"))
@@ -52,7 +60,6 @@ def packages(name: str) -> Path:
         debian.pack(root, built, "mysql-server", version, DEPENDS)
         debian.pack(Path(scratch, "empty"), built, "mysql-client", version, ["mysql-server"])
         built.rename(final)
-    return final
 
 
 def _install(conda: Path, root: Path) -> None:
