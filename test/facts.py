@@ -32,7 +32,6 @@ def system(node: str, **other: Any) -> dict[str, Any]:
         "hardware": [f"52:54:00:00:00:{last}"],
         "neighbours": {"10.20.0.50": None, "10.20.0.51": None},
         "ids": {"user": dict(free), "group": dict(free)},
-        "cpus": 8,
         "cables": [],
         "certificate_warnings": [],
         "os": ["Debian", "13"],

@@ -22,10 +22,21 @@ hadb corosync-qdevice ends with Corosync:
     - user: root
     - group: root
 
-hadb systemd knows that corosync-qdevice ends with Corosync:
+hadb Corosync shares a single CPU with corosync-qdevice:
+  file.managed:
+    - name: /etc/systemd/system/hadb-one-cpu.service
+    - source: salt://hadb/files/hadb-one-cpu.service
+    - mode: '0644'
+    - user: root
+    - group: root
+
+hadb the units for corosync-qdevice are in force:
   module.run:
     - service.systemctl_reload: []
+    - service.start:
+      - name: hadb-one-cpu
     - onchanges:
       - file: hadb corosync-qdevice ends with Corosync
+      - file: hadb Corosync shares a single CPU with corosync-qdevice
 {% endif %}
 {% endcall %}

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import grp
 import json
-import os
 import pwd
 import socket
 import time
@@ -49,7 +48,6 @@ class System(TypedDict):
     time: float
     salt: str
     core: str
-    cpus: int | None
     digest: str
     interfaces: dict[str, list[str]]
     unlinked: list[str]  # interfaces without a carrier
@@ -79,7 +77,6 @@ def system(host: Host, settings: Document) -> System:
         "time": time.time(),
         "salt": host.salt_version,
         "core": VERSION,
-        "cpus": os.cpu_count(),
         "digest": documents.digest(settings),
         "interfaces": network.global_addresses(links),
         "unlinked": [link["ifname"] for link in links if "LOWER_UP" not in link["flags"]],

@@ -101,7 +101,7 @@ def warnings(document: Document, facts: Facts) -> list[str]:
     found += dict.fromkeys(one for system in told.values() for one in system.get("certificate_warnings", ()))
     found += [f"{node}: {one['found']}" for node, system in told.items() for one in system.get("cables", ()) if one.get("warning")]
     found += [f"{one.found}; {one.remedy}" for one in _token_below_bond(document) if not _is_new(document, facts)]
-    found += [*_single_cpus(document, told), *_small_redo(document, told)]
+    found += _small_redo(document, told)
     return found
 
 
@@ -141,16 +141,6 @@ def _clones(document: Document, facts: Facts) -> Iterator[Finding]:
         found = f"both nodes have the same /etc/machine-id, so both ends of the bond {bond.name} would get one MAC address"
         remedy = "on one node, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup`, and reboot it"
         yield Finding("cluster", "network", "", found, remedy)
-
-
-def _single_cpus(document: Document, systems: Facts) -> Iterator[str]:
-    """Corosync spins while it waits for the device's vote and a client's request is pending (libqb's ipcs.c)."""
-    for node, system in systems.items():
-        if system.get("cpus") == 1 and document["corosync"].get("quorum_device"):
-            yield (
-                f"{node}: has only one CPU, on which Corosync can starve corosync-qdevice, so a healthy node can be "
-                "fenced; add a second CPU, or remove hadb:corosync:quorum_device"
-            )
 
 
 def lasting(document: Document, facts: Facts) -> Iterator[Finding]:

@@ -590,11 +590,3 @@ def test_the_own_bond_of_a_reinstalled_node_does_not_stop_its_cluster():
     assert "too short" in said(facts)
     facts["db2"]["system"]["paths"] = ["/dbmnt/mysql"]
     assert said(facts) == ""
-
-
-def test_a_single_cpu_is_warned_of_only_with_a_quorum_device():
-    facts = blank()
-    facts["db1"]["system"]["cpus"], facts["db2"]["system"]["cpus"] = 2, 1
-    assert warnings(document(), facts) == []
-    (warning,) = warnings(changed("corosync:quorum_device", {"address": "10.20.0.30"}), facts)
-    assert warning.startswith("db2: has only one CPU")
