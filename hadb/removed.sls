@@ -64,7 +64,7 @@ hadb leaves the site its policy-rc.d:
     "/etc/systemd/system/sbd.service.d/hadb-watchdog.conf", "/etc/modprobe.d/hadb.conf", "/etc/udev/rules.d/90-hadb.rules", "/etc/tmpfiles.d/hadb-database.conf", "/etc/systemd/system/pacemaker.service.d/hadb.conf",
     "/etc/systemd/system/resource-agents-deps.target.d/hadb.conf", "/etc/systemd/system/hadb-fitness.service",
     "/etc/systemd/system/hadb-backup.service", "/etc/systemd/system/hadb-backup.timer", "/etc/systemd/system/hadb-log.path",
-    "/etc/systemd/system/corosync-qdevice.service.d/hadb.conf", "/etc/systemd/system/hadb-one-cpu.service",
+    "/etc/systemd/system/corosync-qdevice.service.d/hadb.conf", "/etc/systemd/system/corosync.service.d/hadb.conf",
     "/etc/systemd/system/hadb-offsite.service", "/etc/systemd/system/hadb-offsite.timer",
     "/etc/systemd/system/hadb-log.service", "/etc/systemd/system/hadb-monitor.service", "/etc/systemd/logind.conf.d/hadb.conf", "/var/lib/hadb", "/run/hadb",
     "/var/lib/prometheus/node-exporter/hadb.prom", "/var/lib/prometheus/node-exporter/hadb-monitor.prom",

@@ -22,21 +22,44 @@ hadb corosync-qdevice ends with Corosync:
     - user: root
     - group: root
 
-hadb Corosync shares a single CPU with corosync-qdevice:
+hadb systemd knows that corosync-qdevice ends with Corosync:
+  module.run:
+    - service.systemctl_reload: []
+    - onchanges:
+      - file: hadb corosync-qdevice ends with Corosync
+{% endif %}
+{% set drop_in = "/etc/systemd/system/corosync.service.d/hadb.conf" %}
+{% set is_lowered = hadb.corosync.quorum_device is defined and grains.get("num_cpus") == 1 %}
+{% set has_drop_in = salt["file.file_exists"](drop_in) %}
+{# Before the file, so that an interrupted run does it again. #}
+{% set pid = salt["service.show"]("corosync").get("MainPID") | int if is_lowered and not has_drop_in else 0 %}
+{% if pid %}
+
+hadb the running Corosync has ordinary priority:
+  cmd.run:
+    - name: chrt --all-tasks --other --pid 0 {{ pid }}
+    - require_in:
+      - file: hadb the priority of Corosync suits the CPUs
+{% endif %}
+{% if is_lowered or has_drop_in %}
+
+hadb the priority of Corosync suits the CPUs:
+{% if is_lowered %}
   file.managed:
-    - name: /etc/systemd/system/hadb-one-cpu.service
-    - source: salt://hadb/files/hadb-one-cpu.service
+    - source: salt://hadb/files/corosync.service.conf
+    - makedirs: True
     - mode: '0644'
     - user: root
     - group: root
+{% else %}
+  file.absent:
+{% endif %}
+    - name: {{ drop_in }}
 
-hadb the units for corosync-qdevice are in force:
+hadb systemd knows the priority of Corosync:
   module.run:
     - service.systemctl_reload: []
-    - service.start:
-      - name: hadb-one-cpu
     - onchanges:
-      - file: hadb corosync-qdevice ends with Corosync
-      - file: hadb Corosync shares a single CPU with corosync-qdevice
+      - file: hadb the priority of Corosync suits the CPUs
 {% endif %}
 {% endcall %}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from pathlib import Path
 
 import chroots
@@ -162,14 +161,3 @@ def test_in_a_split_the_node_with_the_database_keeps_quorum_and_a_lost_device_is
     site.nodes.kill("third")
     until(lambda: sorted(quorum.without_vote(site.told("db2"))) == ["db1", "db2"])
     assert site.has("db2", 2, True) and site.losses("db2") == before
-
-
-@pytest.mark.parametrize(("cpus", "is_lowered"), [(1, True), (2, False)])
-def test_corosync_loses_its_realtime_priority_only_on_a_single_cpu(cpus, is_lowered):
-    unit = Path(__file__).parents[2] / "hadb/files/hadb-one-cpu.service"
-    conditions = [line for line in unit.read_text().splitlines() if line.startswith("Condition")]
-    chosen = ",".join(map(str, sorted(os.sched_getaffinity(0))[:cpus]))
-    judged = subprocess.run(
-        ["taskset", "--cpu-list", chosen, "systemd-analyze", "condition", *conditions], check=False
-    )
-    assert (judged.returncode == 0) == is_lowered
