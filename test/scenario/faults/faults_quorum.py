@@ -8,7 +8,7 @@ from scenario import budgets
 from scenario.faults.faults import CALM, cut_both_cables
 from scenario.formula import pillars
 from scenario.scenario import COLD_START, Scenario
-from scenario.stage import Stage
+from scenario.stage import Stage, wait_whole
 
 WITNESS, ADDRESS = "witness", "10.20.0.30"
 KEY = "hadb:corosync:quorum_device"
@@ -54,17 +54,31 @@ def kill_corosync_for_good(stage: Stage) -> None:
 
 
 def remove_and_add(stage: Stage) -> None:
-    """The device leaves the pillar and returns, while the database runs."""
+    """The device leaves the pillar and returns, while the database runs. Corosync's priority on the one CPU follows."""
     lab, server = stage.lab, stage.server(stage.active)
-    for more, votes in (({KEY: pillars.GONE}, "2"), ({}, "3")):
-        pillars.send(lab, more)
-        done = lab.runner("deploy")
-        assert done["result"] == "ok", done
-        assert f"Total votes: {votes} " in " ".join(
-            lab.ask(stage.active, "corosync-quorumtool -s").stdout.split()
-        )
+    _deploy(stage, {KEY: pillars.GONE}, votes=2)
+    lab.ask(
+        stage.passive, "systemctl stop pacemaker corosync && systemctl start pacemaker", timeout=COLD_START
+    )
+    wait_whole(lab)
+    assert _corosync_classes(stage, stage.passive) == {"RR"}
+    _deploy(stage, {}, votes=3)
+    assert all(_corosync_classes(stage, node) == {"TS"} for node in lab.nodes)
     stage.watch(CALM)
     assert stage.server(stage.active) == server
+
+
+def _deploy(stage: Stage, more: pillars.More, votes: int) -> None:
+    pillars.send(stage.lab, more)
+    done = stage.lab.runner("deploy")
+    assert done["result"] == "ok", done
+    quorum = stage.lab.ask(stage.active, "corosync-quorumtool -s").stdout
+    assert f"Total votes: {votes} " in " ".join(quorum.split())
+
+
+def _corosync_classes(stage: Stage, node: str) -> set[str]:
+    """Return the scheduling classes of its threads: RR is realtime, TS ordinary."""
+    return set(stage.lab.ask(node, "ps -L -o cls= -C corosync").stdout.split())
 
 
 SCENARIOS = (
