@@ -21,45 +21,42 @@ hadb corosync-qdevice ends with Corosync:
     - mode: '0644'
     - user: root
     - group: root
-
-hadb systemd knows that corosync-qdevice ends with Corosync:
-  module.run:
-    - service.systemctl_reload: []
-    - onchanges:
-      - file: hadb corosync-qdevice ends with Corosync
+    - onchanges_in:
+      - module: hadb systemd knows the settings of Corosync
 {% endif %}
 {% set drop_in = "/etc/systemd/system/corosync.service.d/hadb.conf" %}
 {% set is_lowered = hadb.corosync.quorum_device is defined and grains.get("num_cpus") == 1 %}
-{% set has_drop_in = salt["file.file_exists"](drop_in) %}
-{# Before the file, so that an interrupted run does it again. #}
-{% set pid = salt["service.show"]("corosync").get("MainPID") | int if is_lowered and not has_drop_in else 0 %}
-{% if pid %}
-
-hadb the running Corosync has ordinary priority:
-  cmd.run:
-    - name: chrt --all-tasks --other --pid 0 {{ pid }}
-    - require_in:
-      - file: hadb the priority of Corosync suits the CPUs
-{% endif %}
-{% if is_lowered or has_drop_in %}
+{# The file stays when the device goes: Corosync needs the weight until its next start brings the priority back. #}
+{% set has_weight = is_lowered or salt["file.file_exists"](drop_in) %}
+{% if has_weight %}
 
 hadb the priority of Corosync suits the CPUs:
-{% if is_lowered %}
   file.managed:
+    - name: {{ drop_in }}
     - source: salt://hadb/files/corosync.service.conf
+    - template: jinja
+    - context: {{ {"is_lowered": is_lowered} | json }}
     - makedirs: True
     - mode: '0644'
     - user: root
     - group: root
-{% else %}
-  file.absent:
+    - onchanges_in:
+      - module: hadb systemd knows the settings of Corosync
 {% endif %}
-    - name: {{ drop_in }}
+{% if hadb.corosync.quorum_device is defined or has_weight %}
 
-hadb systemd knows the priority of Corosync:
+hadb systemd knows the settings of Corosync:
   module.run:
     - service.systemctl_reload: []
-    - onchanges:
-      - file: hadb the priority of Corosync suits the CPUs
+{% endif %}
+{% set pid = salt["service.show"]("corosync").get("MainPID") | int if is_lowered else 0 %}
+{% if pid and "SCHED_RR" in salt["cmd.run"](["chrt", "--pid", pid | string], python_shell=False) %}
+
+# After the reload, so that it is never without both the priority and the weight.
+hadb the running Corosync has ordinary priority:
+  cmd.run:
+    - name: chrt --all-tasks --other --pid 0 {{ pid }}
+    - require:
+      - module: hadb systemd knows the settings of Corosync
 {% endif %}
 {% endcall %}

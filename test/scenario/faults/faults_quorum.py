@@ -56,20 +56,21 @@ def kill_corosync_for_good(stage: Stage) -> None:
 def remove_and_add(stage: Stage) -> None:
     """The device leaves the pillar and returns, while the database runs. Corosync's priority on the one CPU follows."""
     lab, server = stage.lab, stage.server(stage.active)
-    _deploy(stage, {KEY: pillars.GONE}, votes=2)
-    lab.ask(
-        stage.passive, "systemctl stop pacemaker corosync && systemctl start pacemaker", timeout=COLD_START
-    )
-    wait_whole(lab)
-    assert _corosync_classes(stage, stage.passive) == {"RR"}
-    _deploy(stage, {}, votes=3)
+    with pillars.saying(lab, {KEY: pillars.GONE}):
+        _deploy(stage, votes=2)
+        weight = lab.ask(stage.active, "cat /sys/fs/cgroup/system.slice/corosync.service/cpu.weight").stdout
+        assert (_corosync_classes(stage, stage.active), weight.strip()) == ({"TS"}, "10000")
+        restart = "systemctl stop pacemaker corosync && systemctl start pacemaker"
+        lab.ask(stage.passive, restart, timeout=COLD_START)
+        wait_whole(lab)
+        assert _corosync_classes(stage, stage.passive) == {"RR"}
+    _deploy(stage, votes=3)
     assert all(_corosync_classes(stage, node) == {"TS"} for node in lab.nodes)
     stage.watch(CALM)
     assert stage.server(stage.active) == server
 
 
-def _deploy(stage: Stage, more: pillars.More, votes: int) -> None:
-    pillars.send(stage.lab, more)
+def _deploy(stage: Stage, votes: int) -> None:
     done = stage.lab.runner("deploy")
     assert done["result"] == "ok", done
     quorum = stage.lab.ask(stage.active, "corosync-quorumtool -s").stdout
