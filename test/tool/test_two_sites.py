@@ -5,6 +5,8 @@ from __future__ import annotations
 import contextlib
 import itertools
 import shutil
+import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
@@ -108,6 +110,34 @@ def test_planned_promotions_under_a_writer_lose_nothing_and_never_leave_two_writ
             until(lambda side=side: taken and taken[-1][1] == side.id, PATIENCE, "it takes no write", 0.1)
     assert [site for site, _ in itertools.groupby(site for _, site in taken)] == [7, 9, 7, 9]
     assert wait_equal(north, south) >= {row for row, _ in taken}
+
+
+@pytest.mark.parametrize("flavour", ["trixie", *in_faults("mysql-8.4")])
+def test_a_login_under_way_at_a_closing_is_ended_unless_it_is_roots(sites, tmp_path, monkeypatch, flavour):
+    side = Side(sites(flavour), 7, identity(tmp_path), connect_timeout=PATIENCE)
+    side.link_to(side.site.port)
+    # The whole path is too long for a socket's address.
+    monkeypatch.chdir(side.site.outside("/run/mysqld"))
+    with (
+        socket.socket(socket.AF_UNIX) as of_root,
+        socket.socket(socket.AF_UNIX) as of_client,
+        socket.create_connection(("127.0.0.1", side.site.port), PATIENCE) as silent,
+        ThreadPoolExecutor() as beside,
+    ):
+        of_root.connect("mysqld.sock")
+        of_client.connect("mysqld.sock")
+        closing = beside.submit(side.call, "both.close()")
+        while silent.recv(4096):
+            pass
+        root, client = (
+            pymysql.connect(user=user, defer_connect=True, ssl_disabled=True) for user in ("root", "nova")
+        )
+        root.connect(of_root)
+        client.connect(of_client)
+        closing.result()
+        assert root.cursor().execute("SELECT 1") == 1
+        with pytest.raises(pymysql.OperationalError, match="gone away|Lost connection|killed"):
+            client.cursor().execute("SELECT 1")
 
 
 def test_a_standby_takes_no_write_after_a_crash_and_goes_on(pair):

@@ -20,6 +20,8 @@ from hadb_core.waiting import polls
 
 _OWN, _OTHER = 30, 5  # s for an answer
 _ENDING = 60  # s for the clients' sessions to end; one may roll back
+# How the process list shows a login that is under way: by the socket, or before the server knows from where.
+_LOCAL_LOGINS = ("unauthenticated user@localhost", "unauthenticated user@connecting host")
 # No such database, or table.
 _NO_TERM = re.compile(r"ERROR (1049|1146) ")
 _WRITING = "SET SESSION TRANSACTION READ WRITE;\n"
@@ -159,21 +161,26 @@ class Servers:
         self._execute(f"{_WRITING}STOP REPLICA;\nRESET REPLICA ALL;\n")
 
     def _end_clients(self) -> None:
-        ending = self._clients()
-        # One may have ended by itself.
-        kills = "".join(f"KILL CONNECTION {session};\n" for session in ending)
-        if ending:
-            run(self.run_all, [*self._local(), "--force"], stdin=kills, answers=(0, 1), timeout=_OWN)
-        if ending and not any(not ending & self._clients() for _ in polls(_ENDING, 0.02)):
-            raise HadbError(
-                f"sessions of clients have not ended within {_ENDING} s; `salt-run hadb.activity`"
+        """End the sessions that clients have now. A local login may be root's, so it is waited for."""
+        left = self._clients()
+        for _ in polls(_ENDING, 0.02):
+            kills = "".join(
+                f"KILL CONNECTION {session};\n" for session, who in left.items() if who not in _LOCAL_LOGINS
             )
+            if kills:
+                # One may have ended by itself.
+                run(self.run_all, [*self._local(), "--force"], stdin=kills, answers=(0, 1), timeout=_OWN)
+            if left:
+                left = {session: who for session, who in self._clients().items() if session in left}
+            if not left:
+                return
+        raise HadbError(f"sessions of clients have not ended within {_ENDING} s; `salt-run hadb.activity`")
 
-    def _clients(self) -> set[int]:
+    def _clients(self) -> dict[int, str]:
         lines = run(self.run_all, self._local(), stdin="SHOW PROCESSLIST;\n", timeout=_OWN).out.splitlines()
         listed = (db_processes.of_row(line.split("\t")) for line in lines)
         return {
-            one.session
+            one.session: one.client
             for one in listed
             if one.is_client
             and one.client != "root@localhost"
