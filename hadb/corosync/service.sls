@@ -57,6 +57,7 @@ hadb the running Corosync has ordinary priority:
   cmd.run:
     - name: chrt --all-tasks --other --pid 0 {{ pid }}
     - require:
+      - file: hadb the priority of Corosync suits the CPUs
       - module: hadb systemd knows the settings of Corosync
 {% endif %}
 {% endcall %}
