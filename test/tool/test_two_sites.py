@@ -17,6 +17,7 @@ from scenario.wait import until
 from test_backup_offsite import connect
 from two_sites import OF_PILLAR, PATIENCE, Side, identity, passing, writing
 
+ENDED = "gone away|Lost connection|killed"
 PURGING_AFTER_THE_COPY = """/run/real/mariadb-backup "$@" || exit
 case $* in *--stream*) ;; *) exit ;; esac
 mariadb -e 'FLUSH BINARY LOGS'
@@ -53,6 +54,11 @@ def following(source, standby):
     finally:
         source.stop_keeping()
         standby.stop_keeping()
+
+
+def wait_taking(side, row, or_else):
+    # A site that opens ends all sessions, so the row may be there without an acknowledgement.
+    until(lambda: side.takes(row) or row in side.site.rows(), PATIENCE, or_else, 0.2)
 
 
 def wait_equal(one, other):
@@ -133,11 +139,33 @@ def test_a_login_under_way_at_a_closing_is_ended_unless_it_is_roots(sites, tmp_p
             pymysql.connect(user=user, defer_connect=True, ssl_disabled=True) for user in ("root", "nova")
         )
         root.connect(of_root)
-        client.connect(of_client)
+        # It may be ended before it has the answer to its login.
+        with pytest.raises(pymysql.OperationalError, match=ENDED):
+            client.connect(of_client)
+            closing.result()
+            client.cursor().execute("SELECT 1")
         closing.result()
         assert root.cursor().execute("SELECT 1") == 1
-        with pytest.raises(pymysql.OperationalError, match="gone away|Lost connection|killed"):
-            client.cursor().execute("SELECT 1")
+
+
+@pytest.mark.parametrize("flavour", ["trixie", *in_faults("mysql-8.4")])
+def test_a_client_in_a_routine_of_roots_is_ended_at_a_closing(sites, tmp_path, flavour):
+    side = Side(sites(flavour), 7, identity(tmp_path))
+    side.link_to(side.site.port)
+    side.site.query(
+        "CREATE DEFINER = root@localhost PROCEDURE shop.sell() "
+        f"BEGIN DO SLEEP({PATIENCE}); INSERT INTO shop.sold (id) VALUES (1000); END"
+    )
+    with (
+        pymysql.connect(host="127.0.0.1", port=side.site.port, user="nova", autocommit=True) as client,
+        ThreadPoolExecutor() as beside,
+    ):
+        selling = beside.submit(client.cursor().execute, "CALL shop.sell()")
+        until(lambda: "User sleep" in str(side.site.query("SHOW PROCESSLIST")), PATIENCE, "no call", 0.1)
+        side.call("both.close()")
+        with pytest.raises(pymysql.OperationalError, match=ENDED):
+            selling.result()
+    assert 1000 not in side.site.rows()
 
 
 def test_a_standby_takes_no_write_after_a_crash_and_goes_on(pair):
@@ -161,7 +189,7 @@ def test_a_hand_over_that_is_cut_off_after_its_decision_ends_by_itself(pair):
     north.boot()
     assert not north.takes(2) and not south.takes(2)
     north.keep()
-    until(lambda: south.takes(3), PATIENCE, "the standby does not take over", 0.2)
+    wait_taking(south, 3, "the standby does not take over")
     assert wait_equal(north, south) == {1, 3}
 
 
@@ -409,5 +437,5 @@ def test_a_site_whose_stored_role_is_damaged_starts_closed_and_learns_it_again(p
         side.boot()
         assert not side.takes(1)
         side.keep()
-        until(lambda side=side: north.takes(side.id), PATIENCE, "the source stays closed", 0.2)
+        wait_taking(north, side.id, "the source stays closed")
     assert wait_equal(north, south) == {7, 9} and not south.takes(2)

@@ -178,12 +178,13 @@ class Servers:
 
     def _clients(self) -> dict[int, str]:
         lines = run(self.run_all, self._local(), stdin="SHOW PROCESSLIST;\n", timeout=_OWN).out.splitlines()
-        listed = (db_processes.of_row(line.split("\t")) for line in lines)
+        rows = (line.split("\t") for line in lines)
+        # A client in a routine or trigger is listed as its definer, but with its own port: root@localhost:PORT.
+        listed = (db_processes.of_row(row) for row in rows if row[1:3] != ["root", "localhost"])
         return {
             one.session: one.client
             for one in listed
             if one.is_client
-            and one.client != "root@localhost"
             and one.account not in (self.link.account, "system user")
             and not one.command.startswith("Binlog Dump")
         }
