@@ -57,8 +57,8 @@ def following(source, standby):
 
 
 def wait_taking(side, row, or_else):
-    # A site that opens ends all sessions, so the row may be there without an acknowledgement.
-    until(lambda: side.takes(row) or row in side.site.rows(), PATIENCE, or_else, 0.2)
+    # A site that opens ends all sessions, so an earlier try may have stored the row without an acknowledgement.
+    until(lambda: side.takes(row, "REPLACE"), PATIENCE, or_else, 0.2)
 
 
 def wait_equal(one, other):

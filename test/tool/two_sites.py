@@ -150,13 +150,13 @@ class Side:
         finally:
             self.site.set(**self.settings)
 
-    def takes(self, row):
+    def takes(self, row, verb="INSERT"):
         """Return whether a client with all privileges has the commit of a row acknowledged."""
         try:
             with pymysql.connect(
                 host="127.0.0.1", port=self.site.port, user="nova", password=self.password, autocommit=True
             ) as client:
-                client.cursor().execute(f"INSERT INTO {self.table.format(row)}")
+                client.cursor().execute(f"{verb} INTO {self.table.format(row)}")
         except pymysql.Error:
             return False
         return True
