@@ -136,12 +136,19 @@ bounded() {
     bounded_pid=$!
     # A healthy disk has answered long before the first regular look.
     sleep 0.003
-    if wait_for "${bounded_for}00" bounded_over && gone "$bounded_pid"; then
-        wait "$bounded_pid"
-    else
-        kill -KILL "$bounded_pid" 2>/dev/null
-        return 124
-    fi
+    clock
+    bounded_began=$now
+    until gone "$bounded_pid"; do
+        clock
+        bounded_waited=$((now - bounded_began))
+        if [ "$bounded_waited" -ge "${bounded_for}00" ] || { [ "$bounded_waited" -ge 200 ] && [ -e "$given_up" ]; }; then
+            kill -KILL "$bounded_pid" 2>/dev/null
+            return 124
+        fi
+        # A disk can hang for minutes. On one processor, a fork for each of so many looks would delay hadb-monitor's decision.
+        if [ "$bounded_waited" -lt 200 ]; then sleep 0.05; else sleep 0.25; fi
+    done
+    wait "$bounded_pid"
 }
 
 # write_block FILE [sync]: for `bounded`. Only a write shows that the kernel has given a filesystem up: Linux 6.1 and 6.12 go on
@@ -167,10 +174,6 @@ volume_refused() {
             ;;
     esac
     : >"$volume_failed"
-}
-
-bounded_over() {
-    gone "$bounded_pid" || { [ -e "$given_up" ] && clock && [ "$now" -ge $((wait_end - bounded_for * 100 + 200)) ]; }
 }
 
 # Tells Pacemaker that this resource has failed, in the way that it believes whatever it was told before.
