@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 import subprocess
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -167,6 +168,29 @@ def test_at_depth_0_a_pause_is_no_failure_and_holds_one_write(mounted: Mounted) 
     finally:
         mounted.run(["fsfreeze", "--unfreeze", str(mounted.mount_point)])
     assert mounted.does("monitor") == mounted.does("stop") == SUCCESS
+
+
+@pytest.mark.parametrize(
+    ("pause", "timeout", "is_given_up", "reason"),
+    [(4, 60_000, False, ""), (600, 6000, False, "takes longer than 3 s"), (600, 600_000, True, "failed")],
+)
+def test_a_deep_monitor_waits_for_a_pause_until_its_time_is_up_or_the_luns_are_given_up(
+    mounted: Mounted, pause: int, timeout: int, is_given_up: bool, reason: str
+) -> None:
+    assert mounted.does("start") == SUCCESS
+    if is_given_up:
+        (mounted.directory / "state/storage-given-up").touch()
+    unfreeze = ["fsfreeze", "--unfreeze", str(mounted.mount_point)]
+    mounted.run(["fsfreeze", "--freeze", str(mounted.mount_point)])
+    end_of_pause = threading.Timer(pause, mounted.run, [unfreeze])
+    end_of_pause.start()
+    try:
+        done = mounted.act("filesystem", "monitor", mounted.parameters, depth=20, timeout=timeout)
+    finally:
+        end_of_pause.cancel()
+        mounted.run(unfreeze)
+    said = f"ocf-exit-reason:writing to {mounted.mount_point} {reason}\n"
+    assert (done.returncode, done.stderr) == ((GENERIC, said) if reason else (SUCCESS, ""))
 
 
 def test_a_write_protected_device_is_mounted_only_where_that_is_meant(mounted: Mounted) -> None:
